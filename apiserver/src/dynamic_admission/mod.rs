@@ -1,17 +1,12 @@
 //! Dynamic admission: user-defined webhooks and policies that mutate requests, reject them or add warnings.
 //!
-//! `handlers/slow_path.rs` runs the webhooks and policies before a write. These submodules are pure:
-//!
-//! - [`Matcher`] decides which requests a webhook or policy matches.
-//! - `request` builds the admission request.
-//! - `webhook` parses webhook responses.
-//! - `policy` evaluates a policy, and uses `conditions` for its CEL expressions.
+//! `handlers/slow_path.rs` runs the webhooks and policies before a write. Two submodules are pure: `request` builds
+//! the admission request, and `webhook` parses webhook responses. [`squall_objects::admission`] matches requests and
+//! evaluates policies.
 
-mod conditions;
 mod params;
 mod permissions;
 mod policies;
-mod policy;
 mod request;
 mod webhook;
 
@@ -27,7 +22,7 @@ use squall_api::patch::{Patch, Problem};
 use squall_api::policy_expressions::{NAMESPACE, Scope};
 use squall_api::schema::Message;
 use squall_api::{Error, Kind, Object};
-use squall_objects::admission::{Attributes, Matcher};
+use squall_objects::admission::{Attributes, EvalContext, FailurePolicy, Matcher, Reinvocation};
 use tracing::warn;
 use uuid::Uuid;
 
@@ -35,9 +30,8 @@ use crate::conversion::convert_one;
 use crate::keys;
 use crate::registry::{GroupResource, Registry, decode_stored, list_schema_defined};
 use crate::request::{ResourceRef, ServedKind};
-use conditions::EvalContext;
 pub use request::{Operation, Request};
-use webhook::{FailurePolicy, JsonPair, Reinvocation, Webhook, WebhookType};
+use webhook::{JsonPair, Webhook, WebhookType};
 
 const GROUP: &str = "admissionregistration.k8s.io";
 const MUTATING: &str = "mutatingwebhookconfigurations";

@@ -3,9 +3,9 @@
 use squall_api::Kind;
 use squall_api::cel::Value;
 use squall_api::labels::Selector;
+use squall_objects::admission::{Binding, ParamKind, ParamRef, Policy};
 
 use super::Admission;
-use super::policy::{Binding, ParamKind, ParamRef, Policy};
 use crate::keys;
 use crate::registry::decode_stored;
 use crate::request::ServedKind;

@@ -4,10 +4,8 @@ use std::collections::BTreeMap;
 
 use squall_api::cel::Value;
 use squall_api::{Error, Object};
+use squall_objects::admission::{Binding, EvalContext, Policy, Reinvocation};
 
-use super::conditions::EvalContext;
-use super::policy::{Binding, Policy};
-use super::webhook::Reinvocation;
 use super::{Admission, ObjectPair};
 use crate::request::ServedKind;
 

@@ -9,29 +9,11 @@ use squall_api::Error;
 use squall_api::apiextensions::v1::WebhookClientConfig;
 use squall_api::metav1::v1::Status;
 use squall_api::patch::{Patch, PatchType, Problem};
-use squall_objects::admission::Matcher;
-
-use super::conditions::Condition;
+use squall_objects::admission::{Condition, FailurePolicy, Matcher, Reinvocation};
 
 /// The supported `AdmissionReview` versions. Their requests differ only in `apiVersion`.
 const VERSIONS: [&str; 2] = ["v1", "v1beta1"];
 const BAD_REQUEST: i32 = 400;
-
-/// The `failurePolicy`: what happens to a request when a webhook or policy fails.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
-pub enum FailurePolicy {
-    #[default]
-    Fail,
-    Ignore,
-}
-
-/// The `reinvocationPolicy`: whether a webhook is called again if a later webhook changes the object.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
-pub enum Reinvocation {
-    #[default]
-    Never,
-    IfNeeded,
-}
 
 /// One webhook of a MutatingWebhookConfiguration or ValidatingWebhookConfiguration.
 #[derive(Debug, Clone, Default, Deserialize)]

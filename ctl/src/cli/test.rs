@@ -69,6 +69,17 @@ pub struct TestArgs {
     /// nothing in that cluster, and only the "cluster" block in squall.yaml.
     #[arg(long, conflicts_with_all = ["explain", "export", "init", "paths", "filename"])]
     pub read_cluster: bool,
+    /// List the environments, their owners and what nothing deploys, and exit
+    ///
+    /// An environment is everything that Argo CD, Flux or helmfile deploys to one cluster. Add -o json for scripts.
+    #[arg(long, conflicts_with_all = ["explain", "export", "init", "read_cluster", "base", "from", "from_cluster"])]
+    pub environments: bool,
+    /// Download the charts and kustomize bases that the test needs into the cache, and exit
+    ///
+    /// A later test with --offline and the same paths and flags then finds them. With --base or --from, only the sources that
+    /// the old version names are contacted. No command of the repository runs. The exit code is 4 if a download fails.
+    #[arg(long, conflicts_with_all = ["explain", "export", "init", "read_cluster", "environments", "from_cluster", "watch"])]
+    pub fetch: bool,
     /// Number of clusters to run in parallel [default: one per CPU; on real processes, four per CPU and at most 16]
     ///
     /// The result of a simulation does not depend on this number.
@@ -143,12 +154,21 @@ pub struct TestArgs {
     /// Placeholders that are not set get a generated value.
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = parse_variable, help_heading = INPUT)]
     pub variables: Vec<(String, String)>,
-    /// Let no input cause a connection, and use only the charts and images in the cache
+    /// Let no input cause a connection, and use only the charts, bases and images in the cache
     ///
-    /// Without this flag, Helm downloads the charts that Flux HelmReleases and Argo CD Applications name and the
-    /// missing dependencies of an old version, and kustomize fetches remote bases.
+    /// Without this flag, Squall downloads remote charts, missing dependencies of charts, and remote kustomize bases. To fill the
+    /// cache, run with --fetch first.
     #[arg(long, env = "SQUALL_OFFLINE", hide_env_values = true, value_parser = FalseyValueParser::new(), help_heading = INPUT)]
     pub offline: bool,
+    /// Let --fetch contact the repositories at or below this URL, even if the old version does not name them
+    #[arg(long, value_name = "URL", requires = "fetch", help_heading = INPUT)]
+    pub allow_source: Vec<String>,
+    /// Test only this environment; --environments lists them
+    #[arg(long, value_name = "NAME", help_heading = INPUT)]
+    pub environment: Vec<String>,
+    /// Validate custom objects against the CRDs in this file or directory too
+    #[arg(long, value_name = "PATH", help_heading = INPUT)]
+    pub crds: Vec<PathBuf>,
     /// Allow links, charts, kustomizations, squall.yaml and real programs to use this path outside the project
     #[arg(long, value_name = "PATH", help_heading = INPUT)]
     pub allow_path: Vec<PathBuf>,

@@ -17,6 +17,21 @@ claim() { object v1 PersistentVolumeClaim "$1" 'accessModes: [ReadWriteOnce], re
 # A bare pod is listed by its name and is not simulated, which keeps the cases fast.
 pod() { object v1 Pod "$1" "containers: [{name: a, image: 'web:1'}]"; }
 job() { object batch/v1 Job "$1" "template: {spec: {restartPolicy: Never, containers: [{name: a, image: a, args: ['$2']}]}}"; }
+# deployment NAME FIELDS_OF_THE_CONTAINER FIELDS_OF_THE_POD
+deployment() {
+    object apps/v1 Deployment "$1" "replicas: 2, selector: {matchLabels: {app: $1}}, template: {metadata: {labels: {app: $1}},
+      spec: {containers: [{name: a, image: 'web:1', $2}], $3}}"
+}
+service() { object v1 Service "$1" "selector: {app: $1}, ports: [{name: http, port: 8080}]"; }
+secret() { echo "{apiVersion: v1, kind: Secret, metadata: {name: $1}, data: {$2}, $3}"; }
+# reads SECRET KEY
+reads() { echo "env: [{name: A, valueFrom: {secretKeyRef: {name: $1, key: $2}}}]"; }
+# A CRD of the kind Widget, with the one field `size`.
+definition() {
+    object apiextensions.k8s.io/v1 CustomResourceDefinition widgets.example.com 'group: example.com, scope: Namespaced,
+      names: {kind: Widget, plural: widgets}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema:
+      {type: object, properties: {spec: {type: object, properties: {size: {type: integer}}}}}}}]'
+}
 overlay() { put "$1/kustomization.yaml" "{resources: [all.yaml], $3}"; put "$1/all.yaml" "$2"; }
 # The name of the chart's pod shows the values.
 chart() {

@@ -37,3 +37,18 @@ put chart/templates/all.yaml "$(job '{{ .Release.Name }}-r{{ .Release.Revision }
     "$(job '{{ .Release.Name }}-step-1' '{{ .Values.a }}')"
 commit; sed -i s/one/two/ web.yaml.gotmpl
 change --allow-commands; has 'error immutable-field' '"object":"Job web-step-1"'; lacks '"object":"Job web-r1-load"'
+
+## The objects are those that helmfile renders
+chart "$(pod '{{ .Release.Name }}-{{ .Release.Namespace }}-{{ .Values.a }}-{{ .Values.b }}')"
+cat >>helmfile.yaml <<END
+- {name: more, namespace: more, chart: ./chart, needs: [shop/web], values: [{a: x, b: x}], set: [{name: b, value: z}]}
+- {name: gone, chart: ./chart, installed: false}
+END
+objects() { grep -v '^#' | kubectl annotate --local -f - a=b -o json | jq -cS 'del(.metadata.namespace)' | sort; }
+run --allow-commands; has more-more-x-z
+diff <(helmfile template | objects) <(objects <../objects) >&2
+
+## A release that leaves the file stays installed, and keeps its objects
+chart "$(claim 'data-{{ .Values.a }}')"; commit
+sed -i '/name: api/d' helmfile.yaml; change --allow-commands; lacks 'error lost-data'
+git checkout -q .; sed -i 's/name: web/name: site/' helmfile.yaml; change --allow-commands; has 'exit 1' 'invalid ownership metadata'

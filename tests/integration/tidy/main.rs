@@ -185,6 +185,7 @@ const JSON_CODE: &[&str] = &[
     "manifest-test/src/upgrade/admission.rs",
     "manifest-test/src/upgrade/apply.rs",
     "manifest-test/src/upgrade/difference.rs",
+    "manifest-test/src/upgrade/policies.rs",
 ];
 
 #[test]

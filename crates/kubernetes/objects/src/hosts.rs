@@ -34,8 +34,6 @@ pub struct Hosts {
     pub own_namespaces: BTreeSet<String>,
     /// The Services of other targets, as `NAME.NAMESPACE`.
     pub neighbors: BTreeSet<String>,
-    /// The names of custom objects. An operator usually builds the names of its Services from them.
-    pub operands: BTreeSet<String>,
 }
 
 /// The name of a Service, or of one of its pods.
@@ -79,12 +77,9 @@ impl Hosts {
         Some(self.parse(host, namespace)?.key()).filter(|key| self.services.contains(key))
     }
 
-    /// Returns whether Kubernetes, another target or an operator provides a Service.
+    /// Returns whether Kubernetes or another target provides a Service.
     pub fn is_provided(&self, service: ServiceName<'_>) -> bool {
-        service.name == "kubernetes"
-            || service.namespace == "kube-system"
-            || self.neighbors.contains(&service.key())
-            || self.operands.iter().any(|operand| service.name.contains(operand))
+        service.name == "kubernetes" || service.namespace == "kube-system" || self.neighbors.contains(&service.key())
     }
 
     /// Returns the Service of the application that was probably meant.

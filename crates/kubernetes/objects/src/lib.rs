@@ -5,7 +5,7 @@
 //! - [`difference`] compares two versions of an object, and [`pointer`](mod@pointer) addresses their fields.
 //! - [`variables`] expands `$(NAME)`. The kubelet uses it too.
 //! - [`hosts`] decides which Service a host name means.
-//! - [`admission`] decides which requests a webhook or an admission policy matches. The apiserver uses it too.
+//! - [`admission`] matches requests to webhooks, and evaluates admission policies. The apiserver uses it too.
 
 pub mod admission;
 pub mod difference;

@@ -9,6 +9,8 @@ use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
 use std::{fs, io};
 
+use crate::downloads::Downloads;
+
 /// The name of the project file. Outside a git repository, this file marks the root of a project.
 pub const PROJECT_FILE: &str = "squall.yaml";
 /// These directories of a project hold credentials: git's token, and the keys of a local cluster.
@@ -28,6 +30,8 @@ pub struct Boundary {
     typed: Arc<Vec<PathBuf>>,
     /// Whether network connections are forbidden, even if the input refers to a server.
     pub is_offline: bool,
+    /// The downloads of the test. While they are [fetching](Downloads::start_fetching), `is_offline` does not stop them.
+    pub downloads: Arc<Downloads>,
     /// Whether helmfile and the commands of the project file may run. The boundary does not restrict what they access.
     pub allows_commands: bool,
 }
@@ -96,6 +100,12 @@ impl Boundary {
     pub fn with(&self, paths: impl IntoIterator<Item = impl AsRef<Path>>) -> Self {
         let added = paths.into_iter().map(|path| resolve(path.as_ref()));
         Self { roots: Arc::new(self.roots.iter().cloned().chain(added).collect()), ..self.clone() }
+    }
+
+    /// Returns a boundary that permits no files but those in `directory`.
+    #[must_use]
+    pub fn only(&self, directory: &Path) -> Self {
+        Self { roots: Arc::new(vec![resolve(directory)]), ..self.clone() }
     }
 
     /// Returns `path` with symbolic links resolved, if it is permitted. The path need not exist.

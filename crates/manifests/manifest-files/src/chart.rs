@@ -35,6 +35,8 @@ pub struct ChartInput {
 pub struct HelmOptions {
     /// Values files, for `--values`.
     pub values: Vec<PathBuf>,
+    /// Whether Squall chose `values` from the chart's own files. They may then be incomplete.
+    pub are_values_found: bool,
     /// Single values, for `--set`.
     pub set: Vec<String>,
     /// Single values that are always strings, for `--set-string`.
@@ -51,6 +53,14 @@ pub struct HelmOptions {
     pub kube_version: Option<String>,
     /// Extra API versions for charts to see, besides the ones that Squall serves.
     pub api_versions: Vec<String>,
+}
+
+impl HelmOptions {
+    /// Whether the user or a deploy tool has given any value.
+    #[must_use]
+    pub const fn has_given_values(&self) -> bool {
+        !self.are_values_found && (!self.values.is_empty() || !self.set.is_empty())
+    }
 }
 
 /// A chart error that occurs in an upgrade, but not in an installation.

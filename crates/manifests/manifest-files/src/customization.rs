@@ -1,6 +1,6 @@
 //! The settings with which Flux or Argo CD builds a directory. Both tools write them into the directory's kustomization.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 use squall_api::manifest;
@@ -16,6 +16,8 @@ pub struct Customization {
     fields: Map<String, Value>,
     /// The variables that Flux substitutes after the build; `None` if it substitutes nothing.
     pub variables: Option<BTreeMap<String, String>>,
+    /// The keys of the sources of variables, even the encrypted ones; `None` if a source is not in the manifests.
+    pub variable_names: Option<BTreeSet<String>>,
 }
 
 impl Customization {

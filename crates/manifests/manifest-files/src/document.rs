@@ -40,9 +40,22 @@ pub struct Document {
     /// `Some` if the object is *borrowed*: the tested manifests need it, but another chart or overlay defines it. The
     /// value is the deploy tool of that chart or overlay.
     pub lender: Option<DeployTool>,
+    /// `Some` if Squall made the object up from what it knows. Such an object counts as borrowed.
+    pub stand_in: Option<StandIn>,
     /// What happens to the object when its *owner* changes. The owner is the Flux or Argo CD object that deploys it.
     /// This field is set only in the old version of the manifests.
     pub disposal: Option<Disposal>,
+}
+
+/// What a made-up object stands for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StandIn {
+    /// An object that an operator creates for this custom object.
+    Product(ObjectId),
+    /// An object that an operator creates for a custom object of another target.
+    BorrowedProduct,
+    /// A Service of another target, or the pods behind it. Only its addresses, ports and labels are real.
+    Callee,
 }
 
 /// What becomes of an object that loses its owner, such as a Flux `Kustomization`.
@@ -87,7 +100,19 @@ impl Document {
     #[must_use]
     pub fn deletion(&self) -> Option<&Deletion> {
         let Some(Disposal::Deleted(deletion)) = &self.disposal else { return None };
-        self.lender.is_none().then_some(deletion)
+        (self.lender.is_none() || self.creator().is_some()).then_some(deletion)
+    }
+
+    /// Returns the custom object for which an operator creates this object.
+    #[must_use]
+    pub const fn creator(&self) -> Option<&ObjectId> {
+        if let Some(StandIn::Product(creator)) = &self.stand_in { Some(creator) } else { None }
+    }
+
+    /// Whether the object only stands in for a Service or a workload of another target.
+    #[must_use]
+    pub fn is_callee(&self) -> bool {
+        self.stand_in == Some(StandIn::Callee)
     }
 
     /// Whether the object is an `Application` that an `ApplicationSet` generates.

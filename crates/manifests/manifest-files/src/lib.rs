@@ -1,6 +1,7 @@
 //! Reads and edits the files of a repository for `squall test`. This crate contains no checks or rules.
 //!
-//! [`sources`] finds and renders charts, overlays and manifests. It reads only the files that the [`boundary`] permits.
+//! [`sources`] finds and renders charts, overlays and manifests. It reads only the files that the [`boundary`] permits,
+//! and gets remote ones through [`downloads`]. [`operators`] says which objects a custom object creates.
 //! It groups the objects into [`target`]s, the units that are tested together. It also finds each target's old version
 //! (the [`base`]) and its [`deploy_tool`], which determines the [`deploy_order`]. [`files`] records how each file was
 //! used, and [`stamps`] detects when the files have to be read again.
@@ -18,9 +19,12 @@ pub mod deploy_order;
 mod deploy_settings;
 pub mod deploy_tool;
 mod document;
+pub mod downloads;
 pub mod files;
 pub mod inline_yaml;
 mod location;
+mod objection;
+pub mod operators;
 pub mod pod_template;
 pub mod quoted_input;
 pub mod repository;

@@ -1,7 +1,7 @@
 //! A *target* is a set of documents that are tested together. They come from one chart, one kustomize overlay or one
 //! group of plain manifests.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -11,8 +11,9 @@ use crate::boundary::Boundary;
 pub use crate::chart::{ChartInput, HelmOptions, LostValue, Refusal};
 use crate::customization::Customization;
 use crate::deploy_tool::DeployTool;
-pub use crate::document::{Deletion, Disposal, Document};
+pub use crate::document::{Deletion, Disposal, Document, StandIn};
 pub use crate::location::{Location, ReadError, Skipped};
+pub use crate::objection::{Objection, ObjectionKind, UnknownPart};
 
 /// The namespace for objects that do not specify one, unless the user chooses another default.
 pub const DEFAULT_NAMESPACE: &str = "default";
@@ -30,6 +31,11 @@ pub struct Target {
     /// The object names and namespaces that contain the value of a Flux variable. Each maps to the name that Squall
     /// would make up if it did not know that value.
     pub names_without_variables: HashMap<String, String>,
+    /// The *environment*: the name of the cluster that the target is deployed to. `None` if the files do not say.
+    pub environment: Option<String>,
+    /// The names of the owners that deploy the target, and of the targets that define those owners, outermost first. An
+    /// *owner* is an object such as a Flux `Kustomization`.
+    pub owners: Vec<String>,
     /// How the documents were produced.
     pub kind: TargetKind,
     /// The namespace for objects that do not specify one.
@@ -40,6 +46,12 @@ pub struct Target {
     pub delegated: Vec<Document>,
     /// What could not be read. Each error fails the test, and the other documents are still tested.
     pub errors: Vec<ReadError>,
+    /// The problems that the rendered objects do not show.
+    pub objections: Vec<Objection>,
+    /// The parts that could not be rendered. Whatever they might provide is unknown, not missing.
+    pub unknown: Vec<UnknownPart>,
+    /// The options that `kustomize build` needs for these files.
+    pub build_options: BTreeSet<&'static str>,
     /// What was assumed in order to read the documents, such as the value of a placeholder.
     pub assumptions: Vec<String>,
     /// What the documents were rendered from, so that they can be rendered again with a fix.
@@ -91,6 +103,29 @@ impl Target {
     /// Returns the documents, followed by those in [`Self::delegated`].
     pub fn all_documents(&self) -> impl Iterator<Item = &Document> {
         self.documents.iter().chain(&self.delegated)
+    }
+
+    /// Returns the files in which the documents and the errors are.
+    pub(crate) fn source_files(&self) -> BTreeSet<&String> {
+        self.all_documents().map(|it| &it.file).chain(self.errors.iter().map(|it| &it.location.file)).collect()
+    }
+
+    /// Whether the files say that both targets are deployed to the same cluster.
+    #[must_use]
+    pub fn shares_environment(&self, other: &Self) -> bool {
+        self.environment.is_some() && self.environment == other.environment
+    }
+
+    /// Whether the target is a release of a helmfile.
+    #[must_use]
+    pub fn is_helmfile_release(&self) -> bool {
+        matches!((&self.kind, &self.input), (TargetKind::Chart { .. }, Input::Generated))
+    }
+
+    /// Whether [`operators`](crate::operators) has added the objects that the custom object `id` creates.
+    #[must_use]
+    pub fn has_products_of(&self, id: &ObjectId) -> bool {
+        self.documents.iter().any(|document| document.creator() == Some(id))
     }
 
     /// Whether the documents were read from files, without any program.
@@ -159,6 +194,12 @@ impl Target {
             edit(&mut Arc::make_mut(next).documents);
         }
     }
+}
+
+/// Returns whether two targets with these [environments](Target::environment) may be in the same cluster.
+#[must_use]
+pub fn may_share_cluster(one: Option<&String>, other: Option<&String>) -> bool {
+    one.zip(other).is_none_or(|(one, other)| one == other)
 }
 
 /// What the documents of a [`Target`] were rendered from.

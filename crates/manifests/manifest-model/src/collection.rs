@@ -46,7 +46,7 @@ pub fn collect(manifests: &mut Manifests, stated: &BTreeMap<String, Facts>) -> V
     for index in 0..manifests.objects.len() {
         let object = &manifests.objects[index];
         match (tested_kind(object), object.kind_name()) {
-            _ if referenced.contains(&object.document) => {}
+            _ if referenced.contains(&object.document) || manifests.document(object.document).is_callee() => {}
             (Some(kind), _) => {
                 let object = object.clone();
                 add(manifests, object, kind, None);

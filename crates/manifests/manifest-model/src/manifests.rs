@@ -6,6 +6,7 @@ use std::sync::Arc;
 use squall_api::core::v1::PodTemplateSpec;
 use squall_manifest_files::target::{Document, Location, Skipped, Target};
 use squall_network_policy::PodView;
+use squall_objects::ObjectId;
 use squall_workload::content::details::{Content, Details};
 use squall_workload::content::webhooks::Webhook;
 use squall_workload::object::Object;
@@ -57,7 +58,7 @@ pub struct Problem {
 pub enum ProblemKind {
     /// A file cannot be read, or a cluster rejects an object.
     Rejected,
-    /// An object in a chart or in `kubectl get` output has an unknown field. Helm 3 drops such a field with a warning.
+    /// Only some tools or versions reject an object. For example, Helm 3 drops an unknown field with a warning.
     IgnoredField,
     /// Strict validation or server-side apply rejects an object. Its workload is still tested.
     NotApplicable,
@@ -65,6 +66,10 @@ pub enum ProblemKind {
     Conflict,
     /// Two documents define the same object identically.
     Repetition,
+    /// A part of the files silently has no effect.
+    NotDeployed,
+    /// Like [`Self::NotDeployed`], but it may be intentional.
+    PossiblyNotDeployed,
 }
 
 impl Manifests {
@@ -128,6 +133,17 @@ impl Manifests {
             address: None,
             named_ports: PodView::named_ports_of(&template.spec),
         }
+    }
+
+    /// Whether a custom object names the Secret `id` as the one that it generates. An object of a known operator does not count,
+    /// because its Secrets are among the documents.
+    #[must_use]
+    pub fn may_generate_secret(&self, id: &ObjectId) -> bool {
+        id.is("Secret")
+            && self.custom.iter().any(|index| {
+                matches!(&self.content(*index).details, Details::SecretGenerator(names) if names.contains(&id.name))
+                    && !self.target.has_products_of(&self.document(*index).id(&self.target.namespace))
+            })
     }
 
     /// Returns a Namespace, if the target defines it.

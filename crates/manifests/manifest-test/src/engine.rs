@@ -245,6 +245,12 @@ fn find(model: &Model, behaviors: &[Behavior], options: &Options) -> Vec<Finding
     if let Some(transition) = Transition::of(model) {
         findings.splice(0..0, rules::find_in_upgrade(&transition, behaviors, &options.checks, &findings));
     }
+    // The target that defines a called Service answers for it.
+    let versions = [model].into_iter().chain(model.old_version());
+    let callees = BTreeSet::from_iter(
+        versions.flat_map(|it| &it.target.documents).filter(|it| it.is_callee()).map(|it| (it.title(), &it.file)),
+    );
+    findings.retain(|finding| !callees.contains(&(finding.object.clone(), &finding.location.file)));
     accept(&options.ignores, model, behaviors, &mut findings);
     findings
 }

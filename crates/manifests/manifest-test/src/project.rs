@@ -9,6 +9,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
 use schemars::JsonSchema;
@@ -17,6 +18,7 @@ use squall_api::manifest;
 use squall_api::pod_security::Standard;
 use squall_manifest_files::boundary::{Boundary, PROJECT_FILE};
 use squall_manifest_files::deploy_tool::DeployTool;
+use squall_manifest_files::operators::Operator;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Command, HelmOptions, OldTree, Request};
 use squall_manifest_model::{Availability, ClusterShape, Facts, Model, replace_cluster_block};
@@ -50,6 +52,14 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<String>>")]
     exclude: Vec<String>,
+    /// Files and directories with the `CustomResourceDefinitions` that your clusters have, but the manifests do not.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<PathBuf>>")]
+    crds: Vec<PathBuf>,
+    /// The objects that your operators create for custom objects.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Vec<Operator>>")]
+    operators: Vec<Operator>,
     /// The Kubernetes version of the user's cluster.
     #[serde(default, deserialize_with = "read_version")]
     #[schemars(extend("type" = ["string", "number", "null"], "pattern" = r"^v*1\.[0-9]+(\..*)?$"))]
@@ -101,6 +111,8 @@ struct TargetEntry {
     command: Option<String>,
     /// A name that distinguishes this entry from other entries with the same path.
     name: Option<String>,
+    /// The cluster that the manifests are deployed to. Targets of one environment can refer to each other's objects.
+    environment: Option<String>,
     /// The namespace for Helm releases and for objects without a namespace.
     namespace: Option<String>,
     /// The release name for Helm charts.
@@ -299,7 +311,13 @@ impl Project {
 
     fn request(&self, entry: &TargetEntry, flags: &Request) -> Request {
         let values = entry.values.iter().map(|file| self.resolve(file));
+        let mut shared = (*flags.shared).clone();
+        shared.definitions.extend(self.crds.iter().map(|path| self.resolve(path)));
+        shared.operators.clone_from(&self.operators);
         Request {
+            shared: Arc::new(shared),
+            environment: entry.environment.clone(),
+            finds_values: flags.finds_values && entry.name.is_none() && entry.environment.is_none(),
             paths: vec![self.resolve(&entry.path)],
             namespace: flags.namespace.clone().or_else(|| entry.namespace.clone()),
             helm: HelmOptions {

@@ -1,13 +1,17 @@
 //! `squall test`: reads the flags and the project file, runs [`squall_manifest_test`], and chooses the exit code.
 //!
-//! The `explain` and `read_cluster` modules implement the modes that do not start a cluster. The `outputs` module
-//! writes the result files, `old_version` finds what a change is compared with, and `real_images` gets images.
+//! The modules `environments`, `explain`, `fetch` and `read_cluster` implement the modes that do not start a cluster.
+//! `outputs` writes the result files, `old_version` and `live` find what a change is compared with, and `real_images` gets
+//! images.
 //! `watch` repeats a test, and `shards` splits it.
 
 mod destination;
+mod environments;
 mod explain;
+mod fetch;
 mod fixes;
 mod kept_runs;
+mod live;
 mod old_version;
 mod outputs;
 mod progress;
@@ -19,6 +23,7 @@ mod watch;
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use kept_runs::RunDirectory;
 use outputs::Outputs;
@@ -31,7 +36,7 @@ use squall_lab::runner::Backend;
 use squall_manifest_files::boundary::{Boundary, NamedPaths};
 use squall_manifest_files::files::FileUses;
 use squall_manifest_files::repository::Repository;
-use squall_manifest_files::sources::{self, HelmOptions, Request};
+use squall_manifest_files::sources::{self, HelmOptions, Request, SharedSettings};
 use squall_manifest_files::target::Skipped;
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
@@ -84,7 +89,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
     }
     let project =
         Project::find(working_directory, &request.boundary).map_err(|error| usage_error(format!("{error:#}")))?;
-    let has_no_manifests = request.paths.is_empty() && project.is_none();
+    let has_no_manifests = request.paths.is_empty() && project.is_none() && !args.environments;
     let needs_no_manifests =
         |topic: &&String| topic.is_empty() || (has_no_manifests && *topic != explain::PROFILES_TOPIC);
     if let Some(topic) = args.explain.as_ref().filter(needs_no_manifests) {
@@ -96,11 +101,34 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
         return Err(Failure::usage("test", text));
     }
     let project = project.unwrap_or_default();
+    let repository = Repository::containing(working_directory);
+    if args.environments {
+        return environments::print(&project.requests(&request, &repository), args.output).await;
+    }
+    if args.fetch {
+        return fetch::run(args, request, &project, &repository).await;
+    }
+    run_test(global, args, checks, &request, project, working_directory).await
+}
+
+async fn run_test(
+    global: &Global,
+    args: &TestArgs,
+    checks: Vec<Check>,
+    request: &Request,
+    project: Project,
+    working_directory: &Path,
+) -> Result<(), Failure> {
     let outputs = Outputs::prepare(args, &request.boundary)?;
     let sharding = shards::open(args, &request.boundary)?;
     let repository = Repository::containing(working_directory);
-    let context = context(args, &project, working_directory)?;
-    let found = old_version::discover(global, &args.change, &request, &project, &repository).await?;
+    let mut context = context(args, &project, working_directory)?;
+    let found = match args.change.from_cluster {
+        true => live::discover(global, project.requests(request, &repository), &mut context.cluster).await?,
+        false => old_version::discover(args, request, &project, &repository)
+            .await
+            .map_err(|error| usage_error(format!("{error:#}")))?,
+    };
     let mut models = Vec::new();
     for target in found.targets {
         let mut model = Model::new(target, &context);
@@ -145,7 +173,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
                 context,
                 neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
                 boundary: request.boundary.clone(),
-                secrets: SecretValues::of(&models, &assignments(args, project.requests(&request, &repository))),
+                secrets: SecretValues::of(&models, &assignments(args, project.requests(request, &repository))),
                 ignores: project.ignore,
                 base: found.base,
             };
@@ -259,13 +287,19 @@ fn request(args: &TestArgs, working_directory: &Path) -> Request {
         variables: args.variables.iter().cloned().collect(),
         exclude: args.exclude.clone(),
         tool: args.change.deploy_tool,
+        finds_values: !old_version::is_one_installation(&args.change),
+        shared: Arc::new(SharedSettings {
+            environments: args.environment.clone(),
+            definitions: args.crds.clone(),
+            operators: Vec::new(),
+        }),
         ..Request::default()
     };
     let values =
         HelmOptions { values: [args.values.as_slice(), &args.change.from_values].concat(), ..HelmOptions::default() };
     let named = NamedPaths {
         manifests: [request.paths.as_slice(), &args.change.from].concat(),
-        files: values.values_files(),
+        files: [values.values_files(), args.crds.clone()].concat(),
         allowed: args.allow_path.clone(),
     };
     let mut boundary = sources::boundary(working_directory, &named);

@@ -1,45 +1,31 @@
-//! Finds the targets of a test, with the old version that `--from`, `--base` or `--from-cluster` names.
+//! Finds the targets of a test, with the old version that `--from` or `--base` names.
+
+use std::sync::Arc;
 
 use anyhow::Context as _;
-use squall_api::{Kind, Object};
-use squall_client::{Error, Reason, ResourceRef};
-use squall_ctl_core::cli::Global;
-use squall_ctl_core::context::Context;
-use squall_ctl_core::failure::{EXIT_USAGE, Failure};
 use squall_ctl_core::output::line_error;
 use squall_manifest_files::repository::Repository;
-use squall_manifest_files::sources::running::{self, Collection, Listings};
 use squall_manifest_files::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
 use squall_manifest_files::target::{Location, Skipped};
 use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
 
-use super::usage_error;
-use crate::cli::OldVersionArgs;
+use crate::cli::{OldVersionArgs, TestArgs};
+
+/// Returns whether the old version is one installation of a chart, which has no counterpart for other values files.
+pub fn is_one_installation(args: &OldVersionArgs) -> bool {
+    let names_chart = args.from.iter().any(|path| !path.is_dir() || path.join("Chart.yaml").is_file());
+    names_chart || args.from_cluster || !args.from_values.is_empty() || !args.from_set.is_empty()
+}
 
 /// Returns the targets to test. `flags` has the paths and options of the command line.
 pub async fn discover(
-    global: &Global,
-    args: &OldVersionArgs,
-    flags: &Request,
-    project: &Project,
-    repository: &Repository,
-) -> Result<Discovery, Failure> {
-    let found = if args.from_cluster {
-        let context = Context::find(global).await.map_err(|failure| failure.with_code(EXIT_USAGE))?;
-        from_cluster(&context, project.requests(flags, repository)).await
-    } else {
-        from_files(args, flags, project, repository).await
-    };
-    found.map_err(|error| usage_error(format!("{error:#}")))
-}
-
-async fn from_files(
-    args: &OldVersionArgs,
+    test: &TestArgs,
     flags: &Request,
     project: &Project,
     repository: &Repository,
 ) -> anyhow::Result<Discovery> {
+    let args = &test.change;
     let (requests, boundary) = (project.requests(flags, repository), &flags.boundary);
     let tree = if let Some(revision) = &args.base {
         let tree = OldTree::at_revision(revision, &requests, boundary).await;
@@ -52,7 +38,15 @@ async fn from_files(
     } else {
         return sources::discover(&requests, Role::Only).await;
     };
-    let earlier = project.read_old(&tree).unwrap_or_else(|error| {
+    let earlier = project.read_old(&tree);
+    if test.fetch && (args.base.is_some() || !args.from.is_empty()) {
+        // Nothing of the new version may decide what is trusted, not even its project file.
+        let mut trusted = earlier.as_ref().cloned().unwrap_or_default().requests(flags, repository);
+        trusted.iter_mut().for_each(|request| Arc::make_mut(&mut request.shared).environments.clear());
+        sources::learn_sources(&tree.relocate(trusted), boundary).await.context("reading the old version")?;
+        boundary.downloads.restrict(&test.allow_source);
+    }
+    let earlier = earlier.unwrap_or_else(|error| {
         line_error(&visible(&format!("warning: {error:#}; both versions use the current project file")));
         project.clone()
     });
@@ -81,38 +75,4 @@ async fn from_files(
         }));
     }
     Ok(found)
-}
-
-async fn from_cluster(context: &Context, mut requests: Vec<Request>) -> anyhow::Result<Discovery> {
-    for request in &mut requests {
-        request.namespace.get_or_insert_with(|| context.namespace.clone());
-    }
-    let mut found = sources::discover(&requests, Role::New).await?;
-    let mut listings = Listings::new();
-    for collection in running::collections(&found.targets) {
-        let what = format!("{} objects in the namespace {}", collection.kind, collection.namespace);
-        match list(context, &collection).await {
-            Ok(objects) => drop(listings.insert(collection, objects.iter().map(Object::to_json).collect())),
-            Err(error) if error.is(Reason::Forbidden) && !collection.is_essential() => {
-                line_error(&visible(&format!("warning: you may not list {what}, so they count as unchanged")));
-            }
-            Err(error) => return Err(error).with_context(|| format!("listing {what}")),
-        }
-    }
-    running::attach(&mut found, &listings).await.context("comparing with the cluster")?;
-    Ok(found)
-}
-
-/// Lists a collection. A cluster that does not serve the kind has no such objects.
-async fn list(context: &Context, collection: &Collection) -> Result<Vec<Object>, Error> {
-    let kind = match Kind::of_manifest(&collection.api_version, &collection.kind) {
-        Some(kind) => Some(kind),
-        None => context.kinds().await?.of_manifest(&collection.api_version, &collection.kind),
-    };
-    let Some(kind) = kind else { return Ok(Vec::new()) };
-    let namespace = if kind.info().is_namespaced() { &collection.namespace } else { "" };
-    match context.client.list(&ResourceRef::collection(kind, namespace), "", "", "").await {
-        Err(error) if error.is(Reason::NotFound) => Ok(Vec::new()),
-        result => result.map(|(_, objects)| objects),
-    }
 }

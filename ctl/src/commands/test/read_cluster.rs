@@ -23,18 +23,13 @@ use super::usage_error;
 /// in the working directory if there is none.
 pub async fn run(global: &Global, working_directory: &Path, boundary: &Boundary) -> Result<(), Failure> {
     let context = Context::find(global).await?;
-    let client = &context.client;
-    let nodes = Api::<Node>::new(client.clone(), "").list("", "").await?;
-    if nodes.is_empty() {
+    let shape = survey(&context.client).await?;
+    if shape.nodes.is_empty() {
         return Err(Failure::error("reading the cluster: it has no nodes"));
     }
-    let pods = if_allowed(Api::<Pod>::new(client.clone(), "").list("", "").await, "pods", "the free capacity")?;
-    let classes = if_allowed(storage_classes(client).await, "storage classes", "`storageClasses`")?;
-    let classes: Vec<StorageClass> = classes.iter().flatten().map(StorageClass::read).collect();
-    let shape = ClusterShape::survey(&nodes, pods.as_deref(), &classes);
     let summary = format!(
         "nodes: {}, groups of nodes: {}, storage classes: {}",
-        nodes.len(),
+        shape.nodes.iter().map(|group| group.count).sum::<u32>(),
         shape.nodes.len(),
         shape.storage_classes.len()
     );
@@ -51,6 +46,15 @@ pub async fn run(global: &Global, working_directory: &Path, boundary: &Boundary)
     destination::write(&path, &updated, Readers::Usual, boundary).with_context(|| format!("writing {name}"))?;
     line(&visible(&format!("wrote the cluster to {name} ({summary})")));
     Ok(())
+}
+
+/// Lists the nodes, pods and storage classes, and summarizes them.
+pub async fn survey(client: &Client) -> Result<ClusterShape, Error> {
+    let nodes = Api::<Node>::new(client.clone(), "").list("", "").await?;
+    let pods = if_allowed(Api::<Pod>::new(client.clone(), "").list("", "").await, "pods", "the free capacity")?;
+    let classes = if_allowed(storage_classes(client).await, "storage classes", "`storageClasses`")?;
+    let classes: Vec<StorageClass> = classes.iter().flatten().map(StorageClass::read).collect();
+    Ok(ClusterShape::survey(&nodes, pods.as_deref(), &classes))
 }
 
 async fn storage_classes(client: &Client) -> Result<Vec<Value>, Error> {

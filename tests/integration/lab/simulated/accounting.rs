@@ -20,7 +20,7 @@ const CHANGES: &[(&str, i32, &str)] = &[
     ("echo '# text' >>base/api.yaml", 0, "base/api.yaml (the rendered objects stay the same)"),
     // A changed target that cannot be tested is no pass, although another one passes.
     ("sed -i s/:1/:2/ plain/shop.yaml; cp -r chart more; echo '{{ required \"a\" .Values.a }}' >more/templates/a", 4, "it needs values"),
-    ("sed -i s/:1/:2/ plain/shop.yaml; echo 'patches: [{path: ../../prod.yaml}]' >>overlays/dev/kustomization.yaml", 4, "LoadRestrictionsNone"),
+    ("sed -i s/:1/:2/ plain/shop.yaml; mkdir more; echo 'resources: [https://example.invalid/a.yaml]' >more/kustomization.yaml", 4, "example.invalid/a.yaml"),
     ("sed -i s/:1/:2/ plain/shop.yaml; sed s/shop/cart/ plain/shop.yaml >plain/cart.tpl", 4, "template plain/cart.tpl"),
     ("sed -i 's/replicas: 2/replicas: 0/' plain/shop.yaml", 4, "it has 0 replicas"),
     ("sed -i s/:1/:2/ lib/templates/_image.tpl", 4, "helm dependency build chart"),
@@ -29,9 +29,9 @@ const CHANGES: &[(&str, i32, &str)] = &[
     ("echo 'replicas: 1' >redis.yaml", 0, "redis.yaml (no tested target reads it"),
     ("cp plain/shop.yaml settings/a.tpl; git add -A; git commit -qm a; echo A=1 >settings/a.env", 0, "a.env (no tested target"),
     ("echo 'suffix: -eu' >chart/values-eu.yaml", 0, "chart/values-eu.yaml (no tested target uses these values"),
-    // A chart that depends on values which Squall was not given is neither an error nor a pass.
-    ("cp -r chart more; mv more/values.yaml more/values-eu.yaml", 4, "such as more/values-eu.yaml"),
-    ("cp -r chart more; echo 'a: {b: c}' >more/eu-values.yml; echo '# {{ .Values.a.b }}' >more/templates/a", 4, "it needs values"),
+    // A chart need not render without the values files beside it.
+    ("cp -r chart more; mv more/values.yaml more/values-eu.yaml", 0, "1 workload tested"),
+    ("cp -r chart more; echo 'a: {b: c}' >more/eu-values.yml; echo '# {{ .Values.a.b }}' >more/templates/a", 0, "1 workload tested"),
     ("echo '# {{ .Values.a.b }}' >>chart/templates/web.yaml", 1, "nil pointer"),
     ("echo '# {{ .Values.a.b }}' >>chart/templates/web.yaml; git commit -qam a; sed -i '1i # a' chart/templates/web.yaml", 4, "neither version"),
     ("echo 'components: [a]' >>base/kustomization.yaml; git commit -qam a; sed -i s/:1/:2/ base/api.yaml", 4, "neither version"),

@@ -55,3 +55,36 @@ fn helmfiles_are_rendered() {
         run_cases("helmfile.sh");
     }
 }
+
+#[test]
+fn environments_are_the_unit() {
+    run_cases("environments.sh");
+}
+
+#[test]
+fn deployed_form_is_rendered() {
+    run_cases("rendering.sh");
+}
+
+#[test]
+fn refusals_of_deploy_tools_are_errors() {
+    run_cases("refusals.sh");
+}
+
+#[test]
+fn custom_objects_are_understood() {
+    run_cases("operators.sh");
+}
+
+#[test]
+fn cluster_is_a_source_of_the_environment() {
+    run_cases("cluster.sh");
+}
+
+#[test]
+fn remote_sources_are_fetched() {
+    let has_servers = Checkout::new().run("hash docker-registry python3").status.success();
+    if squall_tests::require("docker-registry and Python", has_servers) {
+        run_cases("fetch.sh");
+    }
+}

@@ -189,14 +189,13 @@ fn report_replaces_its_file_and_keeps_the_mode() {
 #[test]
 fn printed_command_keeps_a_name_in_one_word() {
     let checkout = Checkout::new();
-    checkout.write("a b;touch x/kustomization.yaml", "resources: [../base/api.yaml]");
-    checkout.shell("cp -r chart 'c;touch x'; rm -r 'c;touch x/charts'; cp plain/shop.yaml 'd $(touch x).tpl'");
+    checkout.shell("cp plain/shop.yaml 'd $(touch x).tpl'");
     let (_, result) = checkout.test("--exclude chart --exclude overlays --exclude plain --skip rollout,upgrade");
     let reasons = result["skipped"].as_array().unwrap().iter().filter_map(|skipped| skipped["reason"].as_str());
     let commands: Vec<&str> = reasons.filter_map(|reason| reason.split('`').nth(1)).collect();
-    let echo = "last() { echo \"${!#}\" >>words; }; helm() { last \"$@\"; }; kustomize() { last \"$@\"; }; squall() { cat; last \"$@\"; }";
+    let echo = "squall() { echo \"${!#}\" >>words; }";
     let words = checkout.shell(&format!("{echo}\n{}\ncat words", commands.join("\n")));
-    assert_eq!(words, "a b;touch x\n-\nc;touch x\nd $(touch x).tpl\n", "{commands:?}");
+    assert_eq!(words, "d $(touch x).tpl\n", "{commands:?}");
 }
 
 #[test]

@@ -227,7 +227,8 @@ impl ArmRunner {
             None => Vec::new(),
         };
         let why = indent(&diagnosis) + &indent(&log);
-        self.obstacle = Some(Obstacle { state: actual.clone(), diagnosis, blocker, log });
+        let cause = blocker.or_else(|| blocked::rejection(&self.state, rollout?));
+        self.obstacle = Some(Obstacle { state: actual.clone(), diagnosis, blocker: cause, log });
         match prospect {
             _ if blocker.is_some() && rollout.is_none() => Err(Blocked(format!("the Job fails: {actual}{why}")).into()),
             _ if blocker.is_some() => Err(Blocked(format!("the rollout is blocked: {actual}{why}")).into()),

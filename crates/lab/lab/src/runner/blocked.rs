@@ -61,6 +61,12 @@ pub async fn wait_until_blocked(state: &ArmState, rollout: Workload<'_>) -> Bloc
     }
 }
 
+/// Returns [`Blocker::PodsRejected`] if that is what holds the rollout up now.
+pub fn rejection(state: &ArmState, rollout: Workload<'_>) -> Option<Blocker> {
+    let blocker = state.runner.state_reader.with_state(|world| blocker(world, &state.namespace, rollout));
+    blocker.filter(|blocker| *blocker == Blocker::PodsRejected)
+}
+
 /// Waits until a Job has failed, or keeps failing.
 pub async fn wait_until_job_fails(state: &ArmState, name: &str) -> Blocker {
     let reader = &state.runner.state_reader;

@@ -62,16 +62,24 @@ pub fn translate(model: &Model) -> Vec<Translation> {
 fn spec(policy: &Document, neighbors: &[&Document]) -> Option<Value> {
     let pods = pod_peer(policy.json.pointer("/spec/endpointSelector")?)?;
     let (mut spec, mut types) = (json!({"podSelector": pods["podSelector"]}), Vec::new());
+    // Cilium learns the addresses for `toFQDNs` only from the lookups that a DNS rule sends through its proxy.
+    let mut ports =
+        neighbors.iter().flat_map(|it| items(&it.json, "/spec/egress")).flat_map(|it| items(it, "/toPorts"));
+    let sees_lookups = ports.any(|it| it["rules"]["dns"].is_array());
     for (policy_type, direction, side) in [("Ingress", "ingress", "from"), ("Egress", "egress", "to")] {
         let only_allows = |it: &Document| it.json["spec"]["enableDefaultDeny"][direction] == false;
-        if only_allows(policy) || items(&policy.json["spec"][direction], "").len() == 0 {
+        // A deny rule also blocks whatever no rule allows.
+        let has_rules =
+            ["", "Deny"].iter().any(|suffix| items(&policy.json, &format!("/spec/{direction}{suffix}")).len() > 0);
+        if only_allows(policy) || !has_rules {
             continue;
         }
         // A policy with `enableDefaultDeny: false` allows traffic without blocking the rest, which a NetworkPolicy
         // cannot express. So add its rules to each blocking policy in the same namespace.
         let sources = neighbors.iter().copied().filter(|it| only_allows(it)).chain([policy]);
         let rules = sources.flat_map(|it| items(&it.json["spec"][direction], ""));
-        spec[direction] = rules.filter_map(|it| rule(it, side)).collect();
+        spec[direction] =
+            rules.filter(|it| sees_lookups || it["toFQDNs"].is_null()).filter_map(|it| rule(it, side)).collect();
         types.push(policy_type);
     }
     spec["policyTypes"] = types.into();

@@ -16,6 +16,7 @@ use squall_workload::release::App;
 use squall_workload::site::Site;
 
 use super::callbacks;
+use super::istio;
 use super::rendered::Rendered;
 use crate::failure::{Failure, Outcome};
 use crate::plan::{Entry, Service};
@@ -83,7 +84,8 @@ pub fn list(
     failures: &mut Vec<Failure>,
 ) -> Vec<Entry> {
     let mut entries = Vec::new();
-    for (id, spec) in release.objects.iter().filter_map(|(id, object)| Some((id, object.content.service()?))) {
+    let own = release.objects.iter().filter(|(_, object)| !release.model.document(object.document).is_callee());
+    for (id, spec) in own.filter_map(|(id, object)| Some((id, object.content.service()?))) {
         let mut earlier = old.into_iter().flat_map(|old| selected(id, old));
         let is_meant =
             selected(id, release).next().is_some() || earlier.any(|it| release.apps.iter().any(|app| app.id == it.id));
@@ -119,6 +121,7 @@ pub fn list(
         }
         if id.kind == "VirtualService" && id.group == "networking.istio.io" {
             for (site, destination) in istio_destinations(&id, &document.json).take(MAX_ENTRIES) {
+                failures.extend(istio::without_backend(document, &site, destination, release, hosts));
                 match istio_entry(site, destination, release, hosts) {
                     Ok(entry) => entries.push(entry),
                     Err(failure) => failures.push(*failure),

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
-use squall_manifest_files::target::Target;
+use squall_manifest_files::target::{Target, may_share_cluster};
 use squall_manifest_model::{Details, items, text};
 use squall_objects::hosts::{Hosts, is_misspelling};
 use squall_objects::{ObjectId, Usage, pod_references};
@@ -24,27 +24,15 @@ use crate::plan::{Manifest, digest};
 
 /// The roles that every cluster has.
 const DEFAULT_ROLES: [&str; 4] = ["admin", "cluster-admin", "edit", "view"];
-/// A custom object is assumed to create no Service if its kind or API group contains one of these strings. Such an
-/// object only describes other objects.
-const PASSIVE_KINDS: [&str; 12] = [
-    "Autoscaler",
-    "Certificate",
-    "Config",
-    "Middleware",
-    "Monitor",
-    "Policy",
-    "Rollout",
-    "Route",
-    "Rule",
-    "Scaled",
-    "Secret",
-    "istio.io",
-];
 
-/// The objects of all targets (charts, overlays and groups of manifests) in a test. Each object is mapped to the names
-/// of the targets that define it.
+/// The objects of all targets (charts, overlays and groups of manifests) in a test.
 #[derive(Debug, Clone, Default)]
-pub struct Neighbors(BTreeMap<ObjectId, BTreeSet<String>>);
+pub struct Neighbors {
+    /// The names of the targets that define each object.
+    definers: BTreeMap<ObjectId, BTreeSet<String>>,
+    /// The environment of each target that has one.
+    environments: BTreeMap<String, String>,
+}
 
 /// A reference to an object that must exist.
 struct Reference<'a> {
@@ -58,8 +46,9 @@ impl Neighbors {
     pub fn of<'a>(targets: impl Iterator<Item = &'a Target>) -> Self {
         let mut neighbors = Self::default();
         for target in targets {
-            for id in target.ids() {
-                neighbors.0.entry(id).or_default().insert(target.name.clone());
+            neighbors.environments.extend(target.environment.clone().map(|it| (target.name.clone(), it)));
+            for id in target.own_documents().map(|document| document.id(&target.namespace)) {
+                neighbors.definers.entry(id).or_default().insert(target.name.clone());
             }
         }
         neighbors
@@ -70,15 +59,22 @@ impl Neighbors {
         let namespaces = BTreeSet::from_iter(release.apps.iter().map(|app| &app.id.namespace));
         let may_apply = |id: &ObjectId| !id.is("NetworkPolicy") || namespaces.contains(&id.namespace);
         !release.policies.is_empty()
-            && self.beside(release).into_iter().any(|id| id.kind.ends_with("NetworkPolicy") && may_apply(id))
+            && self
+                .beside(release)
+                .into_iter()
+                .any(|id| id.kind.ends_with("NetworkPolicy") && may_apply(id) && !release.objects.contains_key(id))
     }
 
     /// Returns the objects of the other targets. Skips any target that shares a workload with `release`. Such a target
     /// is an alternative to `release`, for example another overlay.
     fn beside<'a>(&'a self, release: &'a Rendered<'_>) -> BTreeSet<&'a ObjectId> {
-        let copies = release.apps.iter().filter_map(|app| self.0.get(&app.id)).flatten();
-        let own: BTreeSet<&String> = copies.chain([&release.model.target.name]).collect();
-        self.0.iter().filter(|(_, targets)| targets.iter().any(|name| !own.contains(name))).map(|(id, _)| id).collect()
+        let target = &release.model.target;
+        let apps = release.apps.iter().filter(|app| !release.model.document(app.object.document).is_callee());
+        let copies = apps.filter_map(|app| self.definers.get(&app.id)).flatten();
+        let own: BTreeSet<&String> = copies.chain([&target.name]).collect();
+        let is_beside =
+            |name| !own.contains(name) && may_share_cluster(self.environments.get(name), target.environment.as_ref());
+        self.definers.iter().filter(|(_, targets)| targets.iter().any(is_beside)).map(|(id, _)| id).collect()
     }
 }
 
@@ -105,12 +101,6 @@ pub fn hosts(new: &Rendered<'_>, old: Option<&Rendered<'_>>, neighbors: &Neighbo
     let words: BTreeSet<&str> = words.chain(backends).chain(called).collect();
     let others = neighbors.beside(new);
     hosts.neighbors.extend(others.iter().copied().filter(|id| id.is("Service") && words.contains(&*id.name)).map(key));
-    let own = new.model.uninterpreted().chain(&new.model.target.delegated).map(|document| document.id(""));
-    let is_mentioned = |id: &&ObjectId| words.range(&*id.name..).next().is_some_and(|word| word.starts_with(&id.name));
-    let custom = own.chain(others.iter().copied().filter(is_mentioned).cloned()).filter(|id| !id.group.is_empty());
-    let operands =
-        custom.filter(|id| !PASSIVE_KINDS.iter().any(|part| id.kind.contains(part) || id.group.contains(part)));
-    hosts.operands.extend(operands.map(|id| id.name));
     hosts
 }
 
@@ -220,14 +210,7 @@ fn references<'a>(release: &Rendered<'a>) -> Vec<Reference<'a>> {
 /// Returns whether a controller, an operator or a Job may create an object.
 fn is_generated(id: &ObjectId, release: &Rendered<'_>) -> bool {
     let model = release.model;
-    let by_operator = model.custom.iter().any(|index| match &model.content(*index).details {
-        Details::SecretGenerator(names) => id.is("Secret") && names.contains(&id.name),
-        _ => {
-            let custom = model.document(*index).id("");
-            id.name.contains(&custom.name)
-                && !PASSIVE_KINDS.iter().any(|it| custom.kind.contains(it) || custom.group.contains(it))
-        }
-    });
+    let by_operator = model.may_generate_secret(id);
     let creates_it = |app: &App<'_>| {
         let is_named = || app.main().settings.all.iter().any(|setting| setting.value == id.name);
         (id.is("Secret") && app.object.kind_name() == "Job" && is_named())
@@ -242,6 +225,7 @@ fn is_generated(id: &ObjectId, release: &Rendered<'_>) -> bool {
 /// - The object to which the same field referred in the old version.
 /// - An object with the same name in another namespace.
 /// - An object whose name differs only by a typo.
+/// - An object that an operator creates for a custom object of that name.
 fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], release: &Rendered<'_>) -> bool {
     let Reference { object, site, key } = reference;
     let has_key = |id: &ObjectId| {
@@ -257,8 +241,15 @@ fn is_wrong(reference: &Reference<'_>, [before, now]: [&[Reference<'_>]; 2], rel
             && uses(now, &old.object) < uses(before, &old.object)
     };
     let mut same_kind = release.objects.keys().filter(|id| id.kind == object.kind);
+    let target = &release.model.target;
+    let names_creator = target
+        .documents
+        .iter()
+        .any(|it| it.kind() == object.kind && it.creator().is_some_and(|it| it.name == object.name));
     !site.pointer.ends_with("/imagePullSecrets")
-        && (before.iter().any(is_displaced)
+        && target.unknown.is_empty()
+        && (names_creator
+            || before.iter().any(is_displaced)
             || same_kind
                 .any(|id| id.name == object.name || (is_misspelling(&id.name, &object.name) && uses(now, id) == 0)))
 }

@@ -12,6 +12,7 @@ pub mod callbacks;
 pub mod cilium;
 mod entries;
 mod environment;
+mod istio;
 mod membership;
 mod objects;
 mod permissions;

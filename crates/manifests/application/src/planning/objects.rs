@@ -3,6 +3,7 @@
 use serde_json::{Map, Value, json};
 use squall_collections::CollectMap;
 use squall_manifest_files::deploy_order::{Operation, Stage};
+use squall_manifest_files::target::Disposal;
 use squall_manifest_model::{Model, Object, ROLLOUT_HASH_LABEL, items, text};
 use squall_objects::ObjectId;
 use squall_workload::fact::Premise;
@@ -66,6 +67,7 @@ pub fn deployed(model: &Model, document: usize, id: ObjectId, json: Value) -> Ma
     let all: Vec<_> = copies.filter(|it| it.kind() == id.kind && it.name() == id.name).chain([document]).collect();
     let step = |stage: Stage| (stage.phase as u8, stage.wave);
     let removal = match document.lender.unwrap_or(tool).prunes() {
+        _ if document.stand_in.is_some() && document.disposal == Some(Disposal::Orphaned) => Removal::Kept,
         _ if tool.is_hook(document) || tool.spares(document) => Removal::Kept,
         true => Removal::Pruned,
         // When a Secret, claim or ServiceAccount leaves the manifests, another tool often takes it over, so it is

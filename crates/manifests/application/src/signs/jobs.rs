@@ -10,9 +10,7 @@ use crate::planning::{Rendered, Versions};
 /// Finds the Jobs whose `ttlSecondsAfterFinished` confuses the deploy tool.
 #[must_use]
 pub fn expiring(versions: &Versions<'_>) -> Vec<Failure> {
-    versions.of_main_containers(Outcome::WorkFinishes, |view, _| {
-        recreated(view, &versions.new).or_else(|| vanishing_hook(view, &versions.new))
-    })
+    versions.of_main_containers(Outcome::WorkFinishes, |view, _| recreated(view, &versions.new))
 }
 
 /// Finds the Jobs that the next deploy cannot update.
@@ -68,22 +66,6 @@ fn applied_again(view: View<'_>, old: Option<View<'_>>, release: &Rendered<'_>) 
         message: format!("{when} {}, which fails because the template of a Job is immutable", view.app.id),
         condition: "nothing deletes the Job first",
         hint: "Make the Job a hook of your deploy tool.",
-    }
-    .about(view)
-}
-
-/// Finds an Argo CD hook that Kubernetes deletes as soon as it has finished. Argo CD polls its hooks, and so can miss
-/// the result.
-fn vanishing_hook(view: View<'_>, release: &Rendered<'_>) -> Option<Sign> {
-    let (tool, document) = (release.model.target.tool, release.model.document(view.app.object.document));
-    let is_polled = matches!(tool.program, Program::Argocd) && tool.is_hook(document);
-    let id = Some(&view.app.id).filter(|_| is_polled && document.json["spec"]["ttlSecondsAfterFinished"] == 0)?;
-    Concern {
-        key: "expiry",
-        field: "",
-        message: format!("the sync waits forever for the hook {id}, which ttlSecondsAfterFinished deletes at once"),
-        condition: "the Job is gone before Argo CD has seen it finish",
-        hint: "Replace `ttlSecondsAfterFinished` with a `hook-delete-policy`.",
     }
     .about(view)
 }

@@ -5,10 +5,11 @@
 //! a request that is routed elsewhere or nowhere.
 
 use serde_json::Value;
+use squall_api::labels::Selector;
 use squall_collections::Order;
 use squall_edge::routes::{Backend, Rule};
 use squall_manifest_files::target::Document;
-use squall_manifest_model::{items, text};
+use squall_manifest_model::{NAMESPACE_NAME_LABEL, items, text};
 use squall_objects::ObjectId;
 use squall_workload::fact::Premise;
 use squall_workload::site::Site;
@@ -99,10 +100,14 @@ fn detached(routed: Routed<'_>, release: &Rendered<'_>) -> Option<Failure> {
         };
         let lack = if lacks(&|it| fits(&parent["sectionName"], &it["name"]) && fits(&parent["port"], &it["port"])) {
             "with that name and port".to_owned()
-        } else if lacks(&|it| {
-            namespace == id.namespace || !["", "Same"].contains(&text(it, "/allowedRoutes/namespaces/from"))
+        } else if lacks(&|it| match text(it, "/allowedRoutes/namespaces/from") {
+            "" | "Same" => namespace == id.namespace,
+            "Selector" => may_select(&it["allowedRoutes"]["namespaces"]["selector"], &id.namespace, release),
+            _ => true,
         }) {
             format!("for routes from the namespace {}", id.namespace)
+        } else if lacks(&|it| accepts_kind(it, &id.kind)) {
+            format!("for the kind {}", id.kind)
         } else if lacks(&|it| hosts_overlap(text(it, "/hostname"), &routed.rule.host)) {
             format!("for the host {}", routed.rule.host)
         } else {
@@ -115,6 +120,28 @@ fn detached(routed: Routed<'_>, release: &Rendered<'_>) -> Option<Failure> {
     let message = format!("requests for {} do not reach {id}: {reason}", routed.request());
     let failure = Failure::new(Outcome::RequestsSucceed, Site::new(&id, "/spec/parentRefs"), "listener", message, hint);
     Some(failure.resting_on(Premise::only_if("nothing else changes the listeners of the Gateway")))
+}
+
+/// Only the name of a namespace is known, unless the manifests have its Namespace.
+fn may_select(selector: &Value, namespace: &str, release: &Rendered<'_>) -> bool {
+    let Some(mut labels) = release.model.namespace(namespace).map(|it| it.content.metadata.labels.clone()) else {
+        return selector["matchLabels"].get(NAMESPACE_NAME_LABEL).is_none_or(|name| name == namespace);
+    };
+    labels.insert(NAMESPACE_NAME_LABEL.to_owned(), namespace.to_owned());
+    Selector::from_label_selector(serde_json::from_value(selector.clone()).ok().as_ref())
+        .is_none_or(|it| it.matches(&labels))
+}
+
+/// Without `allowedRoutes.kinds`, the protocol decides. See `apis/v1/gateway_types.go` in kubernetes-sigs/gateway-api.
+fn accepts_kind(listener: &Value, kind: &str) -> bool {
+    let mut kinds = items(listener, "/allowedRoutes/kinds");
+    let is_http = ["GRPCRoute", "HTTPRoute"].contains(&kind);
+    match text(listener, "/protocol") {
+        _ if kinds.len() > 0 => kinds.any(|it| it["kind"] == kind),
+        "HTTP" | "HTTPS" => is_http,
+        "TCP" | "TLS" | "UDP" => !is_http,
+        _ => true,
+    }
 }
 
 fn hosts_overlap(one: &str, other: &str) -> bool {

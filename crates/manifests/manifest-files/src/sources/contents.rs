@@ -82,6 +82,20 @@ impl Contents {
         Self::read_chart(chart, &Boundary::default().with([chart]))
     }
 
+    /// Unpacks a gzipped tar archive, without its top directory.
+    pub fn of_archive(bytes: &[u8]) -> anyhow::Result<Self> {
+        let mut contents = Self::default();
+        contents.unpack(bytes, Path::new("")).context("unpacking the archive")?;
+        ensure!(!contents.files.is_empty(), "the archive is empty");
+        Ok(contents)
+    }
+
+    /// Adds a file, within the limits.
+    pub fn insert(&mut self, path: PathBuf, bytes: &[u8]) -> anyhow::Result<()> {
+        self.count_entry()?;
+        self.add(path, bytes)
+    }
+
     /// Replaces the archives of a chart and its subcharts by their files.
     pub fn unpacked(mut self) -> anyhow::Result<Self> {
         loop {

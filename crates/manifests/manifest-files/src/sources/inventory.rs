@@ -16,6 +16,8 @@ use crate::target::{Skipped, Target};
 
 /// The maximum number of charts and kustomizations in one search.
 pub const MAX_RENDERED: usize = 1_000;
+/// The maximum number of its own values files that a chart is tested with.
+const MAX_VARIANTS: usize = 64;
 
 /// The charts, overlays and plain manifests that were found.
 #[derive(Default)]
@@ -28,6 +30,8 @@ pub struct Inventory {
     pub skipped: Vec<Skipped>,
     /// The files that no target reads.
     pub files: FileUses,
+    /// The canonical paths of all files and kustomizations that the search found.
+    pub paths: HashSet<PathBuf>,
 }
 
 impl Inventory {
@@ -43,6 +47,7 @@ impl Inventory {
             return Ok(Self { jobs: vec![job(command)], ..Self::default() });
         }
         let mut found = walk::walk(request, tracked)?;
+        let paths = found.files.iter().chain(&found.kustomizations).map(|entry| entry.real.clone()).collect();
         let helmfiles = request.boundary.allows_commands.then(|| Generator::take_helmfiles(&mut found.files));
         let selection = kustomize::select(&found.kustomizations, &request.boundary);
         let count = found.charts.len() + selection.overlays.len();
@@ -65,8 +70,11 @@ impl Inventory {
         files.merge(found.left_out);
         files.merge(selection.files);
 
-        let mut inventory = Self { jobs: helmfiles.into_iter().flatten().map(job).collect(), targets, skipped, files };
-        for chart in found.charts {
+        let mut inventory =
+            Self { jobs: helmfiles.into_iter().flatten().map(job).collect(), targets, skipped, files, paths };
+        let inflated: HashSet<&PathBuf> =
+            selection.overlays.iter().flat_map(kustomize::Overlay::local_charts).collect();
+        for chart in found.charts.into_iter().filter(|chart| chart.is_named || !inflated.contains(&chart.real)) {
             inventory.jobs.push(Job::new(paths::display(&chart.path), Source::Chart(chart), request));
         }
         for overlay in selection.overlays {
@@ -80,13 +88,32 @@ impl Inventory {
         }
         inventory.make_names_unique();
         inventory.leave_out(&request.left_out);
+        inventory.add_variants();
         Ok(inventory)
     }
 
-    /// Returns the name of each job and target.
-    pub fn names_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let jobs = self.jobs.iter_mut().map(|job| &mut job.name);
-        jobs.chain(self.targets.iter_mut().map(|target| &mut target.name))
+    /// Adds a job for each values file of a chart that is given no values.
+    fn add_variants(&mut self) {
+        let mut added = Vec::new();
+        for job in self.jobs.iter_mut().filter(|it| it.request.finds_values && !it.request.helm.has_given_values()) {
+            let Source::Chart(chart) = &job.source else { continue };
+            for (index, file) in helm::variants(&chart.path, &job.request.boundary).iter().enumerate() {
+                let path = paths::normalize(&chart.path.join(file));
+                if index >= MAX_VARIANTS {
+                    let reason = format!(
+                        "its chart has more than {MAX_VARIANTS} values files; list the important ones in squall.yaml"
+                    );
+                    self.skipped.push(paths::skipped("file", &path, reason));
+                } else if job.request.exclude.is_empty() || job.request.covers(&paths::absolute(&path)) {
+                    Arc::make_mut(&mut job.request).helm.are_values_found = true;
+                    let mut request = Request { label: Some(paths::display(file)), ..Request::clone(&job.request) };
+                    request.helm.values.push(path);
+                    let variant = Job::new(job.name.clone(), Source::Chart(chart.clone()), &Arc::new(request));
+                    added.push(Job { supplement: job.supplement.clone(), ..variant });
+                }
+            }
+        }
+        self.jobs.extend(added);
     }
 
     /// Adds the manifest files that the user named on the command line. If the files have no workloads, their objects
@@ -121,6 +148,9 @@ impl Inventory {
     }
 
     fn leave_out(&mut self, left_out: &[PathBuf]) {
+        if left_out.is_empty() {
+            return;
+        }
         let left_out: HashSet<PathBuf> = left_out.iter().map(|path| paths::absolute(path)).collect();
         let is_kept = |path: &str| !paths::absolute(Path::new(path)).ancestors().any(|it| left_out.contains(it));
         self.jobs.retain(|job| is_kept(&job.name));

@@ -2,19 +2,26 @@
 //! deployed together.
 //!
 //! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
-//! kustomizations, `generator` runs helmfile and commands, and `plain` reads and groups the other files. `gitops` finds
-//! what Flux and Argo CD deploy. `surroundings` shares objects, such as a NetworkPolicy, between targets. `old` finds
-//! the version that a change replaces. All external programs are started through `tool`. Nothing here validates an
-//! object or changes a user's file.
+//! kustomizations, `generator` runs helmfile and commands, and `plain` reads and groups the other files. `gitops` reads
+//! the objects of Flux and Argo CD, from which `rounds` and `adoption` build the tree of `owners`. `undeployed` drops what
+//! is outside that tree. `surroundings` shares objects, such as a NetworkPolicy, between the targets of an environment.
+//! `old` finds the version that a change replaces, and `running` takes it from a cluster. All external programs are
+//! started through `tool`. Nothing here validates an object or changes a user's file.
 
 mod request;
 
+mod adoption;
 mod discovery;
+mod fingerprint;
 mod inventory;
 mod job;
+mod markers;
 mod old;
+mod owners;
 mod rounds;
+pub mod running;
 mod surroundings;
+mod undeployed;
 mod version;
 mod walk;
 
@@ -47,13 +54,13 @@ mod workspace;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use discovery::{boundary, discover};
+pub use discovery::{Deployed, Environments, boundary, discover, environments, learn_sources};
 pub use helm::{ChartParts, check_values_source};
 pub use kustomize::OverlayFiles;
-pub use old::{OldTree, OldVersion, compare, running};
+pub use old::{OldTree, OldVersion, compare};
 pub use paths::shorten;
 pub use placeholders::parse_with_placeholders;
-pub use request::{Command, Discovery, HelmOptions, Request, Role};
+pub use request::{Command, Discovery, HelmOptions, Request, Role, SharedSettings};
 pub use users::overlays_by_file;
 pub use walk::check_source;
 pub use workspace::Workspace;

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use globset::{GlobBuilder, GlobMatcher};
+use ignore::gitignore::Gitignore;
 
 use crate::boundary::Boundary;
 
@@ -81,4 +82,21 @@ pub fn files_below(directory: &Path, boundary: &Boundary) -> Result<Vec<PathBuf>
         files.extend(path.strip_prefix(directory).ok().filter(|_| path.is_file()).map(Path::to_owned));
     }
     Ok(files)
+}
+
+/// Returns the sorted names of the files directly in a directory.
+pub fn files_in(directory: &Path) -> Result<Vec<PathBuf>, String> {
+    let entries = directory.read_dir().map_err(|error| format!("listing files: {error}"))?.flatten();
+    let mut files = Vec::from_iter(entries.filter(|it| it.path().is_file()).map(|it| PathBuf::from(it.file_name())));
+    files.sort();
+    Ok(files)
+}
+
+/// Returns whether an absolute path matches the files named `list` above it, which have the syntax of `.gitignore`.
+pub fn is_ignored(path: &Path, list: &str, boundary: &Boundary) -> bool {
+    let files = path.ancestors().skip(1).map(|directory| directory.join(list));
+    let files = files.filter(|file| file.is_file() && boundary.permits(file));
+    let mut verdicts =
+        files.map(|file| Gitignore::new(file).0.matched_path_or_any_parents(path, path.is_dir()).map(drop));
+    verdicts.find(|verdict| !verdict.is_none()).is_some_and(|verdict| verdict.is_ignore())
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::ignores::Exclusions;
 use super::paths;
@@ -11,6 +12,7 @@ use crate::base::Base;
 use crate::boundary::Boundary;
 use crate::deploy_tool::DeployTool;
 use crate::files::FileUses;
+use crate::operators::Operator;
 pub use crate::target::HelmOptions;
 use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
 
@@ -48,6 +50,23 @@ pub struct Request {
     /// Whether unchanged targets are tested too. This is true if the change under test adds this request to
     /// `squall.yaml`, or if the user names the old version of a chart.
     pub is_new: bool,
+    /// Whether a chart that is given no values is also tested with each of its own values files, such as `values-prod.yaml`.
+    pub finds_values: bool,
+    /// The [environment](Target::environment) that the user has stated for these paths.
+    pub environment: Option<String>,
+    /// The settings that all requests of a test have in common.
+    pub shared: Arc<SharedSettings>,
+}
+
+/// The settings that apply to all paths of a test.
+#[derive(Debug, Clone, Default)]
+pub struct SharedSettings {
+    /// The names of the environments to test; empty for everything.
+    pub environments: Vec<String>,
+    /// The files and directories with further `CustomResourceDefinitions`.
+    pub definitions: Vec<PathBuf>,
+    /// What the user's operators create.
+    pub operators: Vec<Operator>,
 }
 
 /// A shell command that prints manifests. It comes from the project file (`squall.yaml`).

@@ -1,113 +1,139 @@
 //! The [`Target`]s of one version of the manifests (old or new), while they are being rendered.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use anyhow::ensure;
 use futures_util::FutureExt;
-use serde_json::Value;
 use squall_collections::Order;
 use squall_objects::ObjectId;
 
+use super::fingerprint::{Fingerprint, Fingerprints};
 use super::git::Git;
-use super::inventory::{Inventory, claim_name};
+use super::inventory::{Inventory, MAX_RENDERED, claim_name};
 use super::job::{Job, Source};
+use super::owners::Owners;
 use super::rendered::Rendered;
-use super::request::{Discovery, Request, Role};
+use super::request::{Discovery, Request, Role, SharedSettings};
 use super::workspace::Workspace;
 use super::{background, gitops, paths, tool};
 use crate::base::Base;
+use crate::boundary;
 use crate::files::{FileUse, FileUses, has_target};
 use crate::target::{Document, Input, Skipped, Target, TargetKind};
+
+/// Turns a path of a version into the name of a target.
+pub type Naming<'a> = &'a (dyn Fn(&str) -> String + Sync);
 
 /// One version of the manifests, while it is being rendered.
 #[derive(Default)]
 pub struct Version {
-    /// What is still to be rendered.
+    /// What has not been rendered.
     pub jobs: Vec<Job>,
-    /// The overlays whose rendering is postponed, because a Flux or Argo CD object may still build them with
-    /// *settings*, such as patches. If no object does, the overlay is rendered later without settings.
-    pub postponed: Vec<Job>,
     /// What has been read or rendered.
     pub targets: Vec<Target>,
-    /// The request that found each target, by the name of the target.
-    pub requests: HashMap<String, Arc<Request>>,
+    /// The targets that cannot be rendered on this machine, by name.
+    pub unrendered: HashMap<String, Skipped>,
+    /// What is known about each job and target, by its name.
+    pub records: HashMap<String, Record>,
     /// The files that cannot be tested.
     pub skipped: Vec<Skipped>,
-    /// The targets that cannot be rendered in this environment, by name.
-    pub unrendered: HashMap<String, Skipped>,
     /// What became of each file.
     pub files: FileUses,
-    /// Which Flux or Argo CD object deploys which target.
-    pub origins: Vec<Origin>,
-    /// The directories and files that are built with the settings of a Flux or Argo CD object. Each path is the
-    /// canonical path in the new version.
-    pub built_inputs: HashSet<PathBuf>,
-    /// Each `ApplicationSet`, by the name of its target.
-    pub sets: HashMap<String, Value>,
-    /// The absolute directory of each helmfile and of each command in `squall.yaml`, by the name of its target.
-    pub generators: HashMap<String, PathBuf>,
-    /// The [`Target::former_names`], by the name of the target.
-    pub former_names: HashMap<String, BTreeSet<String>>,
-    /// The plain manifest files that the directory search found, by the name of their target.
-    plain_files: HashMap<String, HashSet<PathBuf>>,
-    /// The requests that search for manifests, rather than run a command.
-    searches: Vec<Arc<Request>>,
-    /// The directory of each overlay that the search found, by the name of its target.
-    overlays: HashMap<String, PathBuf>,
-    /// The names of the overlays that are tested only with Flux or Argo CD settings.
-    replaced_overlays: HashSet<String>,
-    /// The absolute path of each chart that the user did not name, by the name of its target.
-    unnamed_charts: HashMap<String, PathBuf>,
-    /// The absolute paths of the charts that are installed by a release, such as a Flux `HelmRelease`.
-    installed_charts: HashSet<PathBuf>,
-    /// The releases that were queued in earlier rounds, each as the JSON of its Flux or Argo CD object. They are not
-    /// queued again, because an `Application` may install itself.
-    earlier_releases: HashSet<String>,
+    pub owners: Owners,
+    /// What the search for manifests found.
+    pub found: Found,
+    /// What nothing deploys; `None` until all owners of this repository's files are known.
+    pub undeployed: Option<Undeployed>,
+    pub settings: Arc<SharedSettings>,
+    fingerprints: Fingerprints,
     names: HashSet<String>,
 }
 
-/// The Flux or Argo CD object that deploys a target.
-pub struct Origin {
-    /// The name of the target.
-    pub target: String,
-    /// The name of the target that contains the object.
-    pub parent: String,
-    /// The ID of the object. Its namespace is empty if the manifest does not specify one.
-    pub owner: ObjectId,
-    /// The directory that the object deploys, if kustomize builds the target.
-    pub directory: Option<PathBuf>,
+/// What is known about a job or a target.
+#[derive(Clone, Default)]
+pub struct Record {
+    pub request: Arc<Request>,
+    /// The canonical path of a chart, an overlay or a helmfile that the search found.
+    pub found_at: Option<PathBuf>,
+    /// Whether the user named that chart or overlay.
+    pub is_named: bool,
+    /// The absolute directory of a helmfile or a command.
+    pub generator: Option<PathBuf>,
+    /// The summary of the input; `None` if the input cannot be read in advance.
+    pub print: Option<Fingerprint>,
+    /// The files that define it, such as `Chart.yaml`.
+    pub definitions: Vec<PathBuf>,
+    /// See [`Target::former_names`].
+    pub former_names: BTreeSet<String>,
+    /// See [`Target::environment`].
+    pub environment: Option<String>,
+    /// The owners in the target whose manifests cannot be rendered as they are deployed.
+    pub unresolved: HashSet<ObjectId>,
+    pub is_scanned: bool,
+}
+
+/// The results of the search for manifests. All paths are canonical.
+#[derive(Default)]
+pub struct Found {
+    /// The requests that search for manifests, rather than run a command.
+    pub searches: Vec<Arc<Request>>,
+    /// All files and kustomizations.
+    pub paths: HashSet<PathBuf>,
+    /// The names of the targets that each chart, overlay and plain file has if no owner deploys it.
+    pub names: HashMap<PathBuf, BTreeSet<String>>,
+    /// The path of each plain file, by its name in reports.
+    pub plain_files: HashMap<String, PathBuf>,
+}
+
+/// The manifests that no owner deploys.
+#[derive(Default)]
+pub struct Undeployed {
+    /// The canonical paths of the charts, overlays and plain files.
+    pub paths: BTreeSet<PathBuf>,
+    /// The objects in the plain files, by title.
+    pub documents: BTreeMap<String, Vec<Document>>,
+}
+
+impl Record {
+    /// Whether this is a chart with its default values, which is also tested with its values files. Such a chart need not
+    /// render.
+    pub fn is_optional(&self) -> bool {
+        self.request.helm.are_values_found && self.request.helm.values.is_empty()
+    }
+
+    /// Returns the canonical paths of the files that are read for it.
+    pub fn files(&self) -> impl Iterator<Item = PathBuf> {
+        let read = self.print.iter().flat_map(|print| &print.files).flat_map(|files| files.iter().cloned());
+        read.chain(self.definitions.iter().map(|file| boundary::resolve(file)))
+    }
 }
 
 impl Version {
-    /// Lists the targets of the requests, without rendering anything. `rename` turns a target's path into its name.
-    pub async fn list(requests: &[Request], rename: impl Fn(&str) -> String) -> anyhow::Result<Self> {
+    /// Lists the targets of the requests, without rendering anything.
+    pub async fn list(requests: &[Request], naming: Naming<'_>) -> anyhow::Result<Self> {
         let mut version = Self::default();
         for request in requests {
             let request = Arc::new(request.clone());
             let shared = Arc::clone(&request);
             let tracked = version.tracked_but_ignored(&request).await;
-            let mut inventory = background::run(move || Inventory::take(&shared, &tracked)).await??;
-            for name in inventory.names_mut() {
-                *name = version.register(&rename(name), &request);
+            let inventory = background::run(move || Inventory::take(&shared, &tracked)).await??;
+            inventory.jobs.into_iter().for_each(|job| version.add_found_job(job, naming));
+            for mut target in inventory.targets {
+                target.name = version
+                    .add_found(&naming(&target.name), Record { request: Arc::clone(&request), ..Record::default() });
+                target.environment.clone_from(&request.environment);
+                for file in target.source_files() {
+                    let real = boundary::resolve(Path::new(file));
+                    version.found.names.entry(real.clone()).or_default().insert(target.name.clone());
+                    version.found.plain_files.insert(file.clone(), real);
+                }
+                version.targets.push(target);
             }
-            for job in &inventory.jobs {
-                let (all, path) = match &job.source {
-                    Source::Chart(chart) if !chart.is_named => (&mut version.unnamed_charts, &chart.path),
-                    Source::Overlay(overlay) => (&mut version.overlays, &overlay.path),
-                    Source::Generator(generator) => (&mut version.generators, &generator.directory),
-                    Source::Chart(_) | Source::Release(_) | Source::Build(_) => continue,
-                };
-                all.insert(job.name.clone(), paths::absolute(path));
-            }
-            for target in &inventory.targets {
-                let files = target.documents.iter().map(|document| PathBuf::from(&document.file));
-                version.plain_files.insert(target.name.clone(), files.collect());
-            }
-            version.searches.extend(request.command.is_none().then_some(request));
-            version.postponed.extend(inventory.jobs.extract_if(.., |job| job.can_wait()));
-            version.jobs.extend(inventory.jobs);
-            version.targets.extend(inventory.targets);
+            version.settings = Arc::clone(&request.shared);
+            version.found.searches.extend(request.command.is_none().then_some(request));
+            version.found.paths.extend(inventory.paths);
             version.skipped.extend(inventory.skipped);
             version.files.merge(inventory.files);
         }
@@ -134,70 +160,109 @@ impl Version {
         tracked
     }
 
-    /// Returns a unique name for a target. The name consists of `path` and the request's label. If that name is taken,
-    /// the names of the request's values files are added.
-    fn register(&mut self, path: &str, request: &Arc<Request>) -> String {
+    fn add_found_job(&mut self, job: Job, naming: Naming<'_>) {
+        let (path, generator) = match &job.source {
+            Source::Chart(chart) => (chart.real.clone(), None),
+            Source::Overlay(overlay) => (overlay.real.clone(), None),
+            Source::Generator(generator) => {
+                (boundary::resolve(&generator.file), Some(paths::absolute(&generator.directory)))
+            }
+            Source::Release(_) | Source::Build(_) | Source::Refused(_) => return,
+        };
+        let (name, request) = (naming(&job.name), Arc::clone(&job.request));
+        let mut record =
+            Record { request, found_at: Some(path.clone()), is_named: job.is_named(), generator, ..Record::default() };
+        record.former_names.extend((job.request.helm.are_values_found && !record.is_optional()).then(|| name.clone()));
+        let name = self.add_found(&name, record);
+        self.found.names.entry(path).or_default().insert(name.clone());
+        self.jobs.push(Job { name, ..job });
+    }
+
+    /// The name consists of `path` and the request's label. If that name is taken, the names of the request's values files
+    /// are added.
+    fn add_found(&mut self, path: &str, record: Record) -> String {
+        let request = &record.request;
         let name = request.label.as_ref().map_or_else(|| path.to_owned(), |label| format!("{path} ({label})"));
         let values: Vec<&str> = request.helm.values.iter().filter_map(|file| file.file_name()?.to_str()).collect();
-        let name = claim_name(&name, Some(format!("{name} ({})", values.join(", "))), &mut self.names);
-        self.requests.insert(name.clone(), Arc::clone(request));
+        let alternative = format!("{name} ({})", values.join(", "));
+        self.register(&name, alternative, Record { environment: request.environment.clone(), ..record })
+    }
+
+    /// Stores a record under `name`, or under another name if that is taken. Returns the name.
+    pub fn register(&mut self, name: &str, alternative: String, record: Record) -> String {
+        let name = claim_name(name, Some(alternative), &mut self.names);
+        self.records.insert(name.clone(), record);
         name
     }
 
-    /// Runs all jobs.
-    pub async fn render(&mut self, role: Role, workspace: &Workspace) -> anyhow::Result<()> {
-        let names: Vec<String> = self.jobs.iter().map(|job| job.name.clone()).collect();
+    /// Reads the inputs of the new jobs. `prepare` is called with each job first.
+    pub fn scan(&mut self, prepare: &mut dyn FnMut(&Job) -> anyhow::Result<()>) -> anyhow::Result<()> {
         for job in &self.jobs {
-            job.definitions().iter().for_each(|file| self.files.record(file, FileUse::read_by(&job.name)));
-        }
-        let runs = self.jobs.drain(..).map(|job| job.run(role, workspace).boxed()).collect();
-        for (result, name) in tool::run_concurrently(runs).await.into_iter().zip(names) {
-            match result? {
-                Rendered::Target(target) => self.targets.push(*target),
-                Rendered::NotInstalled(skipped) | Rendered::Skipped(skipped) => {
-                    self.unrendered.insert(name, skipped);
-                }
-                Rendered::Nothing => {}
-            }
+            let Some(record) = self.records.get_mut(&job.name).filter(|record| !record.is_scanned) else { continue };
+            prepare(job)?;
+            (record.print, record.definitions, record.is_scanned) =
+                (self.fingerprints.of(job), job.definitions(), true);
         }
         Ok(())
     }
 
-    /// Returns a name for the target that `object` deploys, and records that target's [`Origin`]. `parent` is the
-    /// target that contains `object`.
-    pub fn adopt(
+    /// Returns the names of the unrendered jobs that are selected.
+    pub fn select(&self, is_selected: impl Fn(&Job, &Record) -> bool) -> HashSet<String> {
+        let jobs = self.jobs.iter().filter(|job| self.records.get(&job.name).is_some_and(|it| is_selected(job, it)));
+        jobs.map(|job| job.name.clone()).collect()
+    }
+
+    /// Runs the jobs with these names, and adds their results.
+    pub async fn render(&mut self, names: &HashSet<String>, role: Role, workspace: &Workspace) -> anyhow::Result<()> {
+        for (name, rendered) in self.run(names, role, workspace).await? {
+            self.add_result(name, rendered);
+        }
+        Ok(())
+    }
+
+    /// Takes out the jobs with these names, and runs them.
+    pub async fn run(
         &mut self,
-        parent: &str,
-        object: &Document,
-        directory: Option<&Path>,
-        request: &Arc<Request>,
-    ) -> String {
-        let qualified = |parent: &str| format!("{parent} ({} in {})", object.title(), object.namespace_or("default"));
-        let name = claim_name(&gitops::release_name(parent, object), Some(qualified(parent)), &mut self.names);
-        let parents = self.former_names.get(parent).into_iter().flatten().filter(|_| directory.is_none());
-        let former = parents.flat_map(|parent| [gitops::release_name(parent, object), qualified(parent)]).collect();
-        self.former_names.insert(name.clone(), former);
-        let directory = directory.map(Path::to_owned);
-        self.origins.push(Origin { target: name.clone(), parent: parent.to_owned(), owner: object.id(""), directory });
-        self.requests.insert(name.clone(), Arc::clone(request));
-        name
+        names: &HashSet<String>,
+        role: Role,
+        workspace: &Workspace,
+    ) -> anyhow::Result<Vec<(String, Rendered)>> {
+        let jobs = Vec::from_iter(self.jobs.extract_if(.., |job| names.contains(&job.name)));
+        let count = jobs.iter().filter(|job| job.plain_files().is_none()).count();
+        ensure!(
+            count <= MAX_RENDERED,
+            "found {count} releases, and the limit is {MAX_RENDERED}: name a subdirectory or an --environment, or exclude some"
+        );
+        let run = |job: Job| async move { Ok((job.name.clone(), job.run(role, workspace).await?)) }.boxed();
+        tool::run_concurrently(jobs.into_iter().map(run).collect()).await.into_iter().collect()
     }
 
-    /// Returns whether the directory of `synced` was already built with the settings of its Flux or Argo CD object.
-    pub fn has_built(&self, synced: &gitops::Synced) -> bool {
-        let mut builds = self.origins.iter().filter(|origin| origin.directory.as_ref() == Some(&synced.path));
-        builds.any(|origin| origin.parent == synced.parent && origin.owner == synced.object.id(""))
-    }
-
-    /// Returns the directories of the overlays that are tested without Flux or Argo CD settings.
-    pub fn plain_overlays(&self) -> impl Iterator<Item = &Path> {
-        self.overlays.iter().filter(|(name, _)| !self.is_replaced(name)).map(|(_, directory)| directory.as_path())
-    }
-
-    /// Returns each overlay and plain file that the search found, with the name of its target.
-    pub fn found_inputs(&self) -> impl Iterator<Item = (&String, &PathBuf)> {
-        let files = self.plain_files.iter().flat_map(|(name, files)| files.iter().map(move |file| (name, file)));
-        files.chain(&self.overlays)
+    /// Adds the result of the job `name`.
+    pub fn add_result(&mut self, name: String, rendered: Rendered) {
+        match rendered {
+            Rendered::Target(target) => {
+                let environment = self.records.get(&name).and_then(|record| record.environment.clone());
+                let owners = self.owners.lineages.get(&name).map(|it| it.names.clone()).unwrap_or_default();
+                self.targets.push(Target { name, environment, owners, ..*target });
+            }
+            Rendered::Releases(releases) => {
+                let mut record = self.records.get(&name).cloned().unwrap_or_default();
+                record.environment.get_or_insert_with(|| name.clone());
+                record.former_names.insert(name.clone());
+                for target in releases {
+                    let own = format!("{name} ({})", target.name);
+                    let own = self.register(&own, own.clone(), record.clone());
+                    self.targets.push(Target {
+                        name: own,
+                        environment: record.environment.clone(),
+                        owners: vec![name.clone()],
+                        ..target
+                    });
+                }
+            }
+            Rendered::NotInstalled(skipped) | Rendered::Skipped(skipped) => drop(self.unrendered.insert(name, skipped)),
+            Rendered::Nothing => {}
+        }
     }
 
     /// Returns the request whose search covers `directory`.
@@ -205,69 +270,69 @@ impl Version {
         let directory = paths::absolute(directory);
         let leaves_out =
             |request: &Request| request.left_out.iter().any(|it| directory.starts_with(paths::absolute(it)));
-        self.searches.iter().find(|request| request.covers(&directory) && !leaves_out(request)).cloned()
+        self.found.searches.iter().find(|request| request.covers(&directory) && !leaves_out(request)).cloned()
     }
 
-    /// Queues a job for each Flux or Argo CD object that installs a chart. The object is removed from its target.
-    pub fn queue_releases(&mut self) {
-        let mut releases = gitops::take_releases(&mut self.targets, &self.requests);
-        releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
-        for release in releases {
-            let Some(request) = self.requests.get(&release.parent).cloned() else { continue };
-            self.earlier_releases.insert(release.object.json.to_string());
-            let name = self.adopt(&release.parent, &release.object, None, &request);
-            self.jobs.push(Job::new(name, Source::Release(Box::new(release)), &request));
+    /// Forgets the jobs and targets with these names.
+    pub fn remove(&mut self, names: &HashSet<String>) {
+        if names.is_empty() {
+            return;
+        }
+        self.jobs.retain(|job| !names.contains(&job.name));
+        self.targets.retain(|target| !names.contains(&target.name));
+        self.owners.origins.retain(|origin| !names.contains(&origin.target));
+        for name in names {
+            self.unrendered.remove(name);
+            self.records.remove(name);
+            self.names.remove(name);
+            self.owners.lineages.remove(name);
         }
     }
 
-    /// Drops the target that tests a chart with its default values, if a release installs the chart. The release has
-    /// its own target, with its own values. A chart that the user named keeps both targets.
-    pub fn drop_installed_charts(&mut self) {
-        let mut releases = gitops::read_releases(&self.targets, &self.requests);
-        releases.retain(|release| !self.earlier_releases.contains(&release.object.json.to_string()));
-        for release in releases {
-            let chart = release.local_chart().map(paths::absolute);
-            self.installed_charts.extend(chart.filter(|chart| self.unnamed_charts.get(&release.parent) != Some(chart)));
+    /// Forgets the selected charts, overlays and plain files of the search. Returns the objects of those files.
+    pub fn remove_found(&mut self, is_selected: impl Fn(&Path, &Record, &Owners) -> bool) -> Vec<Document> {
+        let is_dropped =
+            |record: &Record| record.found_at.as_ref().is_some_and(|it| is_selected(it, record, &self.owners));
+        let mut names: HashSet<String> =
+            self.records.iter().filter(|it| is_dropped(it.1)).map(|it| it.0.clone()).collect();
+        let mut documents = Vec::new();
+        for target in self.targets.iter_mut().filter(|target| target.is_plain() && target.owners.is_empty()) {
+            let Some(record) = self.records.get(&target.name) else { continue };
+            let is_dropped = |file: &String| {
+                self.found.plain_files.get(file).is_some_and(|it| is_selected(it, record, &self.owners))
+            };
+            let had_files = target.all_documents().next().is_some() || !target.errors.is_empty();
+            documents.extend(target.documents.extract_if(.., |document| is_dropped(&document.file)));
+            target.delegated.retain(|document| !is_dropped(&document.file));
+            target.errors.retain(|error| !is_dropped(&error.location.file));
+            let is_empty = target.all_documents().next().is_none() && target.errors.is_empty();
+            names.extend((had_files && is_empty).then(|| target.name.clone()));
         }
-        self.installed_charts.extend(self.targets.iter().flat_map(|target| &target.installed_charts).cloned());
-        self.drop_replaced();
+        self.remove(&names);
+        documents
     }
 
-    /// Drops each overlay and plain file for which `is_dropped` returns true.
-    pub fn drop_inputs(&mut self, is_dropped: impl Fn(&Path) -> bool) {
-        let overlays = self.overlays.iter().filter(|(_, directory)| is_dropped(directory));
-        self.replaced_overlays.extend(overlays.map(|(name, _)| name.clone()));
-        self.drop_replaced();
-        self.targets.retain_mut(|target| {
-            if !target.is_plain() {
-                return true;
-            }
-            target.documents.retain(|document| !is_dropped(Path::new(&document.file)));
-            target.errors.retain(|error| !is_dropped(Path::new(&error.location.file)));
-            target.all_documents().next().is_some() || !target.errors.is_empty()
-        });
+    /// Fails if the user has selected an environment that the version lacks.
+    pub fn check_selection(&self) -> anyhow::Result<()> {
+        let owned = || self.owners.lineages.values().map(|lineage| &lineage.environment);
+        for name in &self.settings.environments {
+            let mut all = self.records.values().map(|record| &record.environment).chain(owned()).flatten();
+            ensure!(all.any(|it| it == name), "there is no environment {name:?}; list them with --environments");
+        }
+        Ok(())
     }
 
-    fn drop_replaced(&mut self) {
-        let replaced: HashSet<String> = self.names.iter().filter(|name| self.is_replaced(name)).cloned().collect();
-        self.targets.retain(|target| !replaced.contains(&target.name));
-        self.postponed.retain(|job| !replaced.contains(&job.name));
-        self.unrendered.retain(|name, _| !replaced.contains(name));
-    }
-
-    /// Returns whether a chart or an overlay is tested only with the settings of the objects that deploy it.
-    pub fn is_replaced(&self, name: &str) -> bool {
-        self.replaced_overlays.contains(name)
-            || self.unnamed_charts.get(name).is_some_and(|chart| self.installed_charts.contains(chart))
-    }
-
-    /// Sets the deploy tool of each target that is not a chart. `unchanged` names the targets that were not rendered.
-    pub fn assign_tools(&mut self, unchanged: &[String]) -> Vec<gitops::UntestedSync> {
-        let others: Vec<PathBuf> = unchanged.iter().map(|name| paths::absolute(Path::new(name))).collect();
-        let built = self.origins.iter().map(|origin| (origin.parent.clone(), origin.owner.clone())).collect();
-        let untested = gitops::infer_tools(&mut self.targets, &self.requests, &others, &built);
-        for target in self.targets.iter_mut().filter(|target| !matches!(target.kind, TargetKind::Chart { .. })) {
-            target.tool = self.requests.get(&target.name).and_then(|request| request.tool).unwrap_or(target.tool);
+    /// Sets the deploy tool of each target that is not a chart.
+    pub fn assign_tools(&mut self) -> Vec<gitops::UntestedSync> {
+        let others = Vec::from_iter(self.records.values().filter_map(|record| record.found_at.clone()));
+        let requests = self.records.iter().map(|(name, record)| (name.clone(), Arc::clone(&record.request))).collect();
+        let untested = gitops::infer_tools(&mut self.targets, &requests, &others);
+        for target in self
+            .targets
+            .iter_mut()
+            .filter(|it| it.is_helmfile_release() || !matches!(it.kind, TargetKind::Chart { .. }))
+        {
+            target.tool = requests.get(&target.name).and_then(|request| request.tool).unwrap_or(target.tool);
         }
         untested
     }
@@ -275,9 +340,10 @@ impl Version {
     /// Records a [`FileUse`] for each source file of a target, and for each skipped file.
     pub fn record_targets(&mut self) {
         for target in &self.targets {
-            let documents = target.all_documents().map(|document| &document.file);
-            let files: BTreeSet<&String> = documents.chain(target.errors.iter().map(|it| &it.location.file)).collect();
-            files.iter().for_each(|file| self.files.record(Path::new(file), FileUse::read_by(&target.name)));
+            target
+                .source_files()
+                .iter()
+                .for_each(|file| self.files.record(Path::new(file), FileUse::read_by(&target.name)));
             let Input::Chart(chart) = &target.input else { continue };
             for file in chart.manifest_files.iter().filter(|_| target.errors.is_empty()) {
                 let reason = match file.strip_prefix(&chart.path).unwrap_or(file).starts_with("templates") {
@@ -299,12 +365,11 @@ impl Version {
     pub fn finish(mut self, base: Option<Base>, workspace: Workspace) -> Discovery {
         self.targets.order_by(|left, right| left.name.cmp(&right.name));
         for target in &mut self.targets {
-            let chart = if let Input::Chart(chart) = &target.input { Some(paths::absolute(&chart.path)) } else { None };
-            let Some(mut names) = self.former_names.remove(&target.name) else { continue };
-            let charts = self.unnamed_charts.iter().filter(|(_, path)| chart.as_ref() == Some(*path));
-            names.extend(charts.map(|(name, _)| name.clone()));
-            target.former_names = Vec::from_iter(names);
+            target
+                .former_names
+                .extend(self.records.get(&target.name).into_iter().flat_map(|it| it.former_names.clone()));
         }
+        self.unrendered.retain(|name, _| !self.records.get(name).is_some_and(Record::is_optional));
         let rendered: BTreeSet<&str> = self.targets.iter().map(|target| target.name.as_str()).collect();
         let is_change = base.is_some();
         for usage in self.files.uses_mut() {
@@ -321,16 +386,5 @@ impl Version {
         self.skipped.extend(self.unrendered.into_values());
         self.skipped.order_by_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
         Discovery { targets: self.targets, skipped: self.skipped, files: self.files, base, workspace }
-    }
-}
-
-/// Returns the overlay or the plain file that `document` comes from. Returns `None` if `target` was rendered with Flux
-/// or Argo CD settings.
-pub fn input_of<'a>(target: &'a Target, document: &'a Document) -> Option<&'a Path> {
-    match &target.input {
-        _ if target.customization.is_some() => None,
-        Input::Overlay(directory) => Some(directory),
-        Input::Files => Some(Path::new(&document.file)),
-        Input::Chart(_) | Input::Generated => None,
     }
 }

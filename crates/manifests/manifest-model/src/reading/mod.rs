@@ -6,6 +6,7 @@
 
 pub mod api_versions;
 pub mod custom_validation;
+mod legacy_addresses;
 pub mod rollout_validation;
 pub mod validation;
 

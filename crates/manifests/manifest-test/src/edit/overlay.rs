@@ -241,7 +241,7 @@ impl Translator for Overlay<'_> {
     /// because the other overlay would get it twice.
     fn conflicts(&self, _: &FileChanges, other: &Target, _: &[&FileChanges]) -> bool {
         let Input::Overlay(directory) = &other.input else { return false };
-        if other.customization.is_some() && matches!(&self.target.input, Input::Overlay(own) if own == directory) {
+        if !other.owners.is_empty() && matches!(&self.target.input, Input::Overlay(own) if own == directory) {
             return true;
         }
         // Reading the other overlay is slow, so first check that the two overlays share a source file.

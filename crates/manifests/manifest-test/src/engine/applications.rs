@@ -74,6 +74,8 @@ impl Test<'_> {
             let gap = |(id, reason)| Gap { what: format!("{id} as a part of the application"), reason };
             result.gaps.extend(stuck.chain(broken).map(gap));
         }
+        let callees = Vec::from_iter(model.target.documents.iter().filter(|it| it.is_callee()).map(|it| it.id("")));
+        result.components.retain(|id| !callees.contains(id));
         result.connections = plan.connections(&Vec::from_iter(found.iter().map(|(_, failure)| failure.clone())));
         for (index, (rule, failure)) in found.into_iter().enumerate() {
             result.failures.push(TracedFailure { rule, failure, origin: Origin::Unknown, is_evident: index < evident });

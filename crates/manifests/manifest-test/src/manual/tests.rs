@@ -57,7 +57,10 @@ const RULE_LINKS: &str = "\
 
 #[test]
 fn failing_example_of_each_rule_triggers_the_rule() {
-    for &rule in Rule::ALL.iter().filter(|rule| rule.checks.first() != Some(&Check::Application)) {
+    // `not-deployed` needs the files of a repository. Its example is a case in `tests/data/gitops/rendering.sh`.
+    for &rule in
+        Rule::ALL.iter().filter(|rule| rule.checks.first() != Some(&Check::Application) && rule.id != "not-deployed")
+    {
         let model = example_model(rule);
         let found = found_rules(&model, &symptoms(rule, &model));
         assert!(found.contains(&rule), "the example of {rule} triggers only {found:?}");

@@ -36,7 +36,10 @@ impl NeededSecrets {
             has_role || readers.iter().any(is_reader)
         };
         let has_values = |secret: &&Object| VALUE_FIELDS.iter().any(|field| secret.json[field].is_object());
-        let secrets = versions.iter().flat_map(|model| model.objects_of("Secret")).filter(has_values);
+        let secrets = versions
+            .iter()
+            .flat_map(|model| model.objects_of("Secret").filter(|it| model.document(it.document).stand_in.is_none()))
+            .filter(has_values);
         Self(secrets.filter(is_read).map(|secret| ObjectId::of(&secret.json, "")).collect())
     }
 

@@ -19,7 +19,7 @@ pub fn template(request: &Request, targets: &[Target]) -> String {
     let quoted = |text: &str| to_inline_yaml(&text.into());
     let charts: Vec<&Target> = targets
         .iter()
-        .filter(|target| matches!(&target.input, Input::Chart(chart) if chart.release_object.is_none()))
+        .filter(|target| matches!(&target.input, Input::Chart(chart) if chart.release_object.is_none() && !chart.options.are_values_found))
         .collect();
     let paths = request.paths.iter().filter(|path| charts.iter().all(|chart| Path::new(&chart.name) != path.as_path()));
     let namespace = request.namespace.iter().map(|name| format!("  namespace: {}\n", quoted(name))).collect::<String>();

@@ -12,6 +12,7 @@ use super::omission::Omission;
 use super::workload::fatal_finding;
 use crate::engine::TargetOutcome;
 use crate::observation::StartFailure;
+use crate::upgrade::policies;
 
 /// The kinds that affect API requests on a real cluster, but have no effect on the test cluster.
 const UNENFORCED_KINDS: [&str; 3] = ["APIService", "MutatingAdmissionPolicy", "ValidatingAdmissionPolicy"];
@@ -90,7 +91,8 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
     let custom = custom
         .filter(|document| !is_followed(target, document) && !skipped.contains(document.title().as_str()))
         .map(Document::kind);
-    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
+    let unevaluated = model.objects.iter().filter(|it| model.old_version().is_none() || !policies::is_evaluated(it));
+    let policies = unevaluated.map(|object| object.kind_name()).filter(|kind| UNENFORCED_KINDS.contains(kind));
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
     let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
@@ -115,6 +117,10 @@ pub fn is_followed(target: &TargetOutcome, document: &Document) -> bool {
                 && !target.application.components.is_empty()
                 && squall_application::enforces_cilium_policies(&target.model)
         }
-        _ => EDGE_KINDS.contains(&document.kind()),
+        _ => {
+            let own = &target.model.target;
+            EDGE_KINDS.contains(&document.kind())
+                || (document.kind().ends_with("Secret") && own.has_products_of(&document.id(&own.namespace)))
+        }
     }
 }

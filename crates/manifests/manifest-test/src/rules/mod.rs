@@ -84,6 +84,7 @@ macro_rules! registry {
 registry! {
     refused,
     duplicate,
+    not_deployed,
     pod_security,
     volatile_data,
     cannot_start,

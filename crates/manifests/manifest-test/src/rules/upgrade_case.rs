@@ -91,6 +91,10 @@ impl UpgradeCase<'_> {
     /// Returns the first words of a message about the deletion of `old`, such as `Helm deletes`.
     pub fn deletes(&self, old: &Item<'_>) -> String {
         match self.transition.fate(old) {
+            Fate::Deleted if let Some(creator) = old.creator() => match self.transition.new.get(creator) {
+                Some(_) => format!("the operator of {creator} deletes"),
+                None => format!("by deleting {creator}, {} deletes", self.transition.tool_of(old).title()),
+            },
             Fate::Deleted => format!("{} deletes", self.transition.tool_of(old).title()),
             Fate::Abandoned | Fate::Continued | Fate::Spared => "a deploy that prunes would delete".to_owned(),
         }

@@ -255,7 +255,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
                 Some(defined) => !self.is_invalid(defined),
                 None => {
                     self.cluster.current.is_some_and(|old| old.get(&need.object).is_some())
-                        && !self.release.generates_secret(&need.object)
+                        && !self.release.model.may_generate_secret(&need.object)
                 }
             },
         };
@@ -274,7 +274,7 @@ impl<'r, 'a> Run<'_, 'r, 'a> {
     fn may_adopt(&self, live: &Item<'_>) -> bool {
         self.tool.has(Settings::TAKE_OBJECTS)
             || self.tool.manages(live)
-            || live.lender.is_some()
+            || (live.lender.is_some() && live.creator().is_none())
             || !live.annotation("meta.helm.sh/release-name").is_empty()
     }
 

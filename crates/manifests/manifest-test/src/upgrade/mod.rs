@@ -11,6 +11,7 @@ mod apply;
 pub mod deploy;
 pub mod difference;
 pub mod needs;
+pub mod policies;
 pub mod release;
 mod scope;
 pub mod transition;

@@ -7,7 +7,7 @@ use squall_api::core::v1::Container;
 use squall_api::labels::Labels;
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::target::Document;
-use squall_manifest_model::{Content, Data, Details, Model, Object, Pods, Service, Workload};
+use squall_manifest_model::{Content, Data, Model, Object, Pods, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
 use squall_workload::release::Member;
@@ -127,12 +127,6 @@ impl<'a> Release<'a> {
     /// Returns the CustomResourceDefinitions.
     pub fn kind_definitions(&self) -> impl Iterator<Item = &Item<'a>> {
         self.kinds.iter().map(|index| &self.all[*index])
-    }
-
-    /// Whether a custom object, such as an ExternalSecret, generates the Secret `key`.
-    pub fn generates_secret(&self, key: &ObjectId) -> bool {
-        let generates_it = |item: &Item<'_>| matches!(&item.content.details, Details::SecretGenerator(names) if names.contains(&key.name));
-        key.is("Secret") && self.items().any(generates_it)
     }
 
     /// Returns the objects that the pods of `item` refer to.

@@ -145,7 +145,11 @@ fn affected_workloads(transition: &Transition<'_>) -> BTreeSet<usize> {
     };
     let related: Vec<BTreeSet<ObjectId>> = all.clone().map(related).collect();
     let explained: BTreeSet<&ObjectId> = related.iter().flatten().collect();
-    let global = changed.iter().filter(|key| !explained.contains(*key) && !LOCAL_KINDS.iter().any(|kind| key.is(kind)));
+    // Only the check `application` makes calls to other targets.
+    let is_callee = |key: &ObjectId| new.get(key).or(old.get(key)).is_some_and(|item| item.is_callee());
+    let global = changed
+        .iter()
+        .filter(|key| !is_callee(key) && !explained.contains(*key) && !LOCAL_KINDS.iter().any(|kind| key.is(kind)));
     let namespaces: BTreeSet<&str> = global.map(|key| key.namespace.as_str()).collect();
     all.filter(|index| {
         let workload = &new.model.workloads[*index];

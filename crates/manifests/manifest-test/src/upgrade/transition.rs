@@ -103,6 +103,7 @@ impl<'a> Transition<'a> {
         // Helm deletes an object that leaves the release. It does so even if the new chart has the object as a hook or
         // in the directory `crds`.
         let leaves_release = self.tool.is_helm()
+            && definitions.iter().all(|new| new.stand_in.is_none())
             && self.tool.manages(old)
             && definitions.iter().all(|new| self.tool.stage(new) < Some(Stage::MAIN));
         let tool = self.tool_of(old);
@@ -117,7 +118,7 @@ impl<'a> Transition<'a> {
             || old.disposal == Some(Disposal::Orphaned)
         {
             Fate::Spared
-        } else if tool.prunes() {
+        } else if tool.prunes() || old.creator().is_some_and(|creator| self.new.get(creator).is_some()) {
             Fate::Deleted
         } else {
             Fate::Abandoned

@@ -5,8 +5,8 @@ errors:
 # Messages of the apiserver and kubectl.
 - phrases: ["no matches for kind|could not find the requested resource|ensure crds are installed"]
   meaning: >-
-    the cluster does not serve this kind or version. Install its CustomResourceDefinition in an earlier release, wave
-    or Kustomization (dependsOn), because an apply that includes both is rejected as a whole. If the version was
+    the cluster does not serve this kind or version. Install its CustomResourceDefinition first. If a chart or an
+    operator installs it, deploy that in an earlier release, wave or Kustomization (dependsOn). If the version was
     removed, update apiVersion
 - phrases: ["metadata.annotations: too long"]
   meaning: >-
@@ -27,7 +27,8 @@ errors:
     First make sure that the new version still selects the running pods, and uses the same claims
 - phrases: ["rollingupdate", "may not be specified"]
   meaning: >-
-    the live Deployment keeps its defaulted rollingUpdate. Set rollingUpdate to null together with the type Recreate
+    the live Deployment keeps its defaulted rollingUpdate. Set rollingUpdate to null together with the type Recreate.
+    With server-side apply, use two releases instead: write out rollingUpdate in the first, and replace it in the second
 - phrases: ["clusterip", "immutable|may not change"]
   meaning: >-
     the new version clears or changes the address of a Service. Leave clusterIP out, and do not deploy with --force or

@@ -27,8 +27,8 @@ const OUTPUT_PATH: &str = "{{ .OutputDir }}/_{{ .Release.Namespace }}/{{ .Releas
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub struct Release {
     /// Empty if the helmfile names none.
-    namespace: String,
-    name: String,
+    pub namespace: String,
+    pub name: String,
 }
 
 /// The objects of each release.
@@ -87,14 +87,8 @@ pub async fn render(helmfile: Invocation, boundary: &Boundary, workspace: &Works
             documents.push(document);
         }
     }
+    releases.values_mut().for_each(helm::arrange);
     Ok(releases)
-}
-
-/// Returns the objects of all releases, in the order in which Helm applies them.
-pub fn documents(releases: Releases) -> Vec<Document> {
-    let mut documents = releases.into_values().flatten().collect();
-    helm::arrange(&mut documents);
-    documents
 }
 
 /// Returns the objects that a release has in its second revision.
@@ -123,11 +117,25 @@ pub async fn second_revision(
     Ok(releases.values().flatten().map(|document| document.id("")).collect())
 }
 
-/// Returns the absolute paths of the local charts that the releases install.
-pub async fn local_charts(helmfile: Invocation, directory: &Path) -> Result<Vec<PathBuf>> {
+/// What `helmfile list` says about the enabled releases.
+pub struct Listing {
+    /// The absolute paths of the local charts that they install.
+    pub charts: Vec<PathBuf>,
+    /// The releases with `installed: false`, which helmfile uninstalls.
+    pub uninstalled: Vec<Release>,
+}
+
+pub async fn list(helmfile: Invocation, directory: &Path) -> Result<Listing> {
     let output = helmfile.args(["list", "--skip-charts", "--output", "json"]).output().await?;
     let releases: Value = serde_json::from_str(&output).context("reading the output of `helmfile list`")?;
-    let installed =
-        releases.as_array().into_iter().flatten().filter(|it| it["enabled"] == true && it["installed"] == true);
-    Ok(installed.filter_map(|release| Some(paths::absolute(&directory.join(release["chart"].as_str()?)))).collect())
+    let enabled = releases.as_array().into_iter().flatten().filter(|it| it["enabled"] == true);
+    let (installed, others): (Vec<_>, Vec<_>) = enabled.partition(|it| it["installed"] == true);
+    let text = |release: &Value, field: &str| release[field].as_str().unwrap_or_default().to_owned();
+    Ok(Listing {
+        charts: installed.iter().map(|it| paths::absolute(&directory.join(text(it, "chart")))).collect(),
+        uninstalled: others
+            .iter()
+            .map(|it| Release { namespace: text(it, "namespace"), name: text(it, "name") })
+            .collect(),
+    })
 }

@@ -15,7 +15,7 @@ use crate::sources::request::Request;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, helm, paths, template};
-use crate::target::{Document, Input, Skipped, Target};
+use crate::target::{Document, Input, Skipped, Target, TargetKind};
 
 /// The message for a command or helmfile that is skipped because `--allow-commands` is missing.
 pub const NOT_ALLOWED: &str = "it can run any program; if you trust the repository, pass --allow-commands";
@@ -54,8 +54,8 @@ impl Generator {
     /// Runs the program. If it fails, it is reported as skipped instead of as an error, because the cause may be the
     /// local environment.
     pub async fn run(&self, request: &Request, workspace: &Workspace) -> Rendered {
-        match self.target(request, workspace).await {
-            Ok(target) => Rendered::Target(Box::new(target)),
+        match self.render(request, workspace).await {
+            Ok(rendered) => rendered,
             Err(error) => {
                 let kind = if self.script.is_some() { "the command for" } else { "helmfile" };
                 let what = format!("{kind} {}", paths::display(self.path()));
@@ -68,7 +68,7 @@ impl Generator {
         }
     }
 
-    async fn target(&self, request: &Request, workspace: &Workspace) -> Result<Target> {
+    async fn render(&self, request: &Request, workspace: &Workspace) -> Result<Rendered> {
         ensure!(request.boundary.allows_commands, NOT_ALLOWED);
         ensure!(self.directory.is_dir(), "its path must be the directory in which it runs");
         let mut target = Target {
@@ -77,24 +77,50 @@ impl Generator {
             boundary: request.boundary.clone(),
             ..Target::default()
         };
-        let is_helmfile = self.script.is_none();
-        target.documents = match is_helmfile {
-            true => self.documents_with_revisions(request, workspace, &mut target.assumptions).await?,
-            false => self.documents(request, workspace).await?,
-        };
-        ensure!(!target.documents.is_empty(), "it printed no manifests");
-        let again = self.documents(request, workspace).await?;
-        let kinds = |documents: &[Document]| documents.iter().map(|it| it.kind().to_owned()).collect::<Vec<_>>();
-        ensure!(kinds(&target.documents) == kinds(&again), "it prints other objects, or another order, in each run");
-        if is_helmfile {
-            target.tool =
-                helm::resolve_version(DeployTool::HELM, Network::unless_offline(request.boundary.is_offline)).await;
-            target.installed_charts = helmfile::local_charts(self.invocation(request), &self.directory).await?;
+        if self.script.is_none() {
+            return self.releases(target, request, workspace).await.map(Rendered::Releases);
         }
+        target.documents = self.documents(request).await?;
+        ensure!(!target.documents.is_empty(), "it printed no manifests");
+        self.stabilize(&mut target, self.documents(request).await?, request)?;
+        Ok(Rendered::Target(Box::new(target)))
+    }
+
+    /// Returns a copy of `common` for each release of a helmfile.
+    async fn releases(&self, mut common: Target, request: &Request, workspace: &Workspace) -> Result<Vec<Target>> {
+        let listing = helmfile::list(self.invocation(request), &self.directory).await?;
+        let mut releases = self.releases_with_revisions(request, workspace, &mut common.assumptions).await?;
+        listing.uninstalled.into_iter().for_each(|release| {
+            releases.entry(release).or_default();
+        });
+        ensure!(!releases.is_empty(), "it printed no manifests");
+        let mut again = helmfile::render(self.invocation(request), &request.boundary, workspace).await?;
+        common.tool =
+            helm::resolve_version(DeployTool::HELM, Network::unless_offline(request.boundary.is_offline)).await;
+        common.installed_charts = listing.charts;
+        let mut targets = Vec::new();
+        for (release, documents) in releases {
+            let mut target =
+                Target { documents, kind: TargetKind::Chart { release: release.name.clone() }, ..common.clone() };
+            if !release.namespace.is_empty() {
+                target.namespace.clone_from(&release.namespace);
+            }
+            target.name = format!("release {} in {}", release.name, target.namespace);
+            self.stabilize(&mut target, again.remove(&release).unwrap_or_default(), request)?;
+            targets.push(target);
+        }
+        Ok(targets)
+    }
+
+    /// Replaces the values that differ in `again`, the output of a second run. Also sets the locations.
+    fn stabilize(&self, target: &mut Target, again: Vec<Document>, request: &Request) -> Result<()> {
+        let is_alike = target.documents.iter().map(Document::kind).eq(again.iter().map(Document::kind));
+        ensure!(is_alike, "it prints other objects, or another order, in each run");
         let is_stateless = |chart: &PathBuf| {
             Contents::read_chart(chart, &request.boundary).is_ok_and(|it| !it.mentions("lookup") && !it.mentions(".Is"))
         };
-        let regenerates = is_helmfile && target.installed_charts.iter().all(is_stateless);
+        let is_random = target.documents.iter().zip(&again).any(|(first, second)| first.json != second.json);
+        let regenerates = is_random && self.script.is_none() && target.installed_charts.iter().all(is_stateless);
         for (document, again) in target.documents.iter_mut().zip(again) {
             document.is_renamed_each_time |= document.name() != again.name() && document.kind() == "Job";
             if regenerates {
@@ -109,16 +135,16 @@ impl Generator {
             document.position = template::position_at(1);
         }
 
-        Ok(target)
+        Ok(())
     }
 
     /// Renders a helmfile, and marks the Jobs whose names contain the revision number of their release.
-    async fn documents_with_revisions(
+    async fn releases_with_revisions(
         &self,
         request: &Request,
         workspace: &Workspace,
         assumptions: &mut Vec<String>,
-    ) -> Result<Vec<Document>> {
+    ) -> Result<helmfile::Releases> {
         let may_have_revision = |it: &Document| {
             it.kind() == "Job" && it.name().split(|c: char| !c.is_ascii_digit()).any(|number| number.parse() == Ok(1))
         };
@@ -136,15 +162,10 @@ impl Generator {
                 }
             }
         }
-        Ok(helmfile::documents(releases))
+        Ok(releases)
     }
 
-    async fn documents(&self, request: &Request, workspace: &Workspace) -> Result<Vec<Document>> {
-        if self.script.is_none() {
-            return helmfile::render(self.invocation(request), &request.boundary, workspace)
-                .await
-                .map(helmfile::documents);
-        }
+    async fn documents(&self, request: &Request) -> Result<Vec<Document>> {
         let output = self.invocation(request).output().await.context("it failed")?;
         // Parse each document separately, because the whole output may exceed the parser's size limit.
         let parse = move || output.split_inclusive("\n---\n").map(manifest::documents).collect::<Result<Vec<_>, _>>();

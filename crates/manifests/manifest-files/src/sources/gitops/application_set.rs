@@ -14,12 +14,12 @@ use squall_collections::CollectMap;
 use super::argo::{self, merge};
 use super::scope::Roots;
 use super::templating::{Templates, flatten, parse_optional};
-use crate::sources::patterns::{Pattern, Wildcard};
+use crate::sources::patterns::{Pattern, Wildcard, is_pattern};
 use crate::sources::request::Request;
 use crate::sources::workload::items;
 use crate::sources::workspace::Workspace;
 use crate::sources::{appearance, placeholders, template};
-use crate::target::{Document, Target};
+use crate::target::{Document, Objection, ObjectionKind, ReadError, Target};
 
 /// The maximum number of rows of a generator. It also limits how many generators run.
 const MAX_ROWS: usize = 1_000;
@@ -40,7 +40,15 @@ pub async fn expand(
     // the object as it was written, unless it has a real `${VAR}` placeholder.
     let spec = &set.symbolic.as_ref().filter(|it| !it.to_string().contains("${")).unwrap_or(&set.json)["spec"];
     let templates = Templates::new(spec, workspace);
-    let mut generators = Generators { templates, request, files, runs: 0, has_unmatched_pattern: false };
+    let mut generators = Generators {
+        templates,
+        request,
+        files,
+        runs: 0,
+        has_unmatched_pattern: false,
+        missing: Vec::new(),
+        refusal: None,
+    };
     let mut documents = Vec::new();
     for generator in items(spec, "/generators") {
         let rows = generators.rows(generator, &json!({})).await?;
@@ -58,10 +66,21 @@ pub async fn expand(
     );
     let mut names = HashSet::new();
     if let Some(duplicate) = documents.iter().find(|document| !names.insert(document.name())) {
-        bail!("it generates {} twice, which Argo CD rejects", duplicate.title());
+        generators.refusal = Some(format!("it generates {} twice", duplicate.title()));
     }
+    if let Some(cause) = generators.refusal {
+        let message = format!("Argo CD rejects {}: {cause}", set.title());
+        return Ok(Target {
+            errors: vec![ReadError { location: set.location("/spec/generators"), message }],
+            ..Target::default()
+        });
+    }
+    let objections = generators.missing.iter().map(|path| {
+        let message = format!("it generates no Application for {path}, because that path does not exist");
+        Objection::to(ObjectionKind::NotDeployed, set, "/spec/generators", message)
+    });
     let assumptions = placeholders::fill(&mut documents, request).describe();
-    Ok(Target { documents, assumptions, ..Target::default() })
+    Ok(Target { documents, assumptions, objections: objections.collect(), ..Target::default() })
 }
 
 /// Removes the empty fields from a generator's template. Argo CD requires some fields in every template. Users leave
@@ -96,6 +115,10 @@ struct Generators<'a> {
     runs: usize,
     /// Whether a git generator found nothing. The generator may be meant for another repository.
     has_unmatched_pattern: bool,
+    /// The paths without wildcards that a git generator lists in vain, although it finds others.
+    missing: Vec<String>,
+    /// Why Argo CD generates nothing.
+    refusal: Option<String>,
 }
 
 impl Generators<'_> {
@@ -125,7 +148,13 @@ impl Generators<'_> {
         .boxed()
     }
 
-    fn list(&self, settings: &Value) -> Result<Vec<Value>> {
+    fn list(&mut self, settings: &Value) -> Result<Vec<Value>> {
+        // See `applicationset/generators/list.go` in argoproj/argo-cd.
+        let elements = items(settings, "/elements").iter().flat_map(|element| [element, &element["values"]]);
+        let mut fields = elements.filter_map(Value::as_object).flatten().filter(|_| !self.templates.is_go);
+        if let Some((key, _)) = fields.find(|(key, value)| *key != "values" && !value.is_string()) {
+            self.refusal = Some(format!("without goTemplate, the value of {key} must be a string; quote it"));
+        }
         let more = parse_optional(settings["elementsYaml"].as_str().unwrap_or_default());
         let more = more.context("reading its elementsYaml")?;
         Ok(items(settings, "/elements").iter().chain(items(&more, "")).map(|element| self.row(element)).collect())
@@ -163,6 +192,11 @@ impl Generators<'_> {
             }
         }
         self.has_unmatched_pattern |= rows.is_empty();
+        let entries = items(settings, "/directories").iter().chain(items(settings, "/files"));
+        let listed = entries.filter(|it| it["exclude"] != true).filter_map(|it| it["path"].as_str());
+        // In a matrix, a path need not exist for every row.
+        let is_fixed = |path: &&str| !rows.is_empty() && *outer == json!({}) && !is_pattern(path);
+        self.missing.extend(listed.filter(is_fixed).filter(|it| Roots::of(self.request).lacks(it)).map(str::to_owned));
         if settings["values"].is_object() {
             self.templates.count(outer.to_string().len().saturating_mul(rows.len()))?;
             let mut visible = rows.clone();

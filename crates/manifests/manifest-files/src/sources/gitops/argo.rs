@@ -138,6 +138,14 @@ fn chart_source(source: &Value, scope: &Scope<'_>) -> Option<Result<ChartSource,
     }
 }
 
+/// Returns the repository and the branch of a source; `None` unless the source follows a git branch.
+pub fn branch(source: &Value) -> Option<String> {
+    let url = source["repoURL"].as_str()?.trim_end_matches('/').trim_end_matches(".git");
+    let revision = scalar(&source["targetRevision"]).unwrap_or_else(|| "HEAD".to_owned());
+    let is_branch = source.get("chart").is_none() && !url.starts_with("oci://") && !is_pinned(&revision);
+    is_branch.then(|| format!("{} {revision}", url.to_lowercase()))
+}
+
 /// Returns whether a git revision looks like a commit or a version tag, as opposed to a branch.
 pub fn is_pinned(revision: &str) -> bool {
     let is_commit = revision.len() >= 7 && revision.chars().all(|c| c.is_ascii_hexdigit());

@@ -144,6 +144,11 @@ fn add_values_from(
     Ok(())
 }
 
+/// Returns the keys of a ConfigMap or a Secret.
+pub fn keys(object: &Document) -> impl Iterator<Item = &String> {
+    ["data", "stringData"].iter().filter_map(|field| object.json[field].as_object()).flat_map(|entries| entries.keys())
+}
+
 /// Returns the value of a key in a ConfigMap or a Secret.
 pub fn entry(object: &Document, key: &str) -> Option<String> {
     let data = object.json["data"][key].as_str();

@@ -8,6 +8,7 @@
 //! - `tools` infers the deploy tool of the directories that `build` does not render.
 //! - `application_set` generates `Application` objects.
 //! - `owner` says which objects Flux and Argo CD delete.
+//! - `reach` says where an owner reads and deploys, and `refusals` finds what the tools reject.
 
 mod release;
 
@@ -17,6 +18,8 @@ mod build;
 mod extract;
 mod flux;
 mod owner;
+mod reach;
+mod refusals;
 mod rendering;
 mod scope;
 mod synced;
@@ -26,13 +29,16 @@ mod tools;
 #[cfg(test)]
 mod tests;
 
-pub use application_set::{expand, is_application_set};
+pub use application_set::expand;
 pub use argo::is_override_file;
-pub use build::Build;
-pub use extract::{MARKERS, lacks_values, read_releases, take_releases};
+pub use build::{Build, Content};
+pub use extract::releases;
 pub use flux::installed_as;
 pub use owner::OwnerKind;
+pub use reach::{destination, open_references, own_sources, possible_directories};
+pub use refusals::of_owner as refusal;
 pub use release::{ChartSource, Release, Values, release_name, skipped};
 pub use rendering::render;
-pub use synced::{Synced, is_sync, synced_directories};
+pub use scope::{Catalog, Roots, Scope};
+pub use synced::{is_sync, synced_directories};
 pub use tools::{UntestedSync, infer_tools};

@@ -23,14 +23,12 @@ pub enum OwnerKind {
 impl OwnerKind {
     /// Returns the kind of an object, if it is an owner.
     pub fn of(object: &Document) -> Option<Self> {
-        if argo::is_application(object) {
-            Some(Self::Application)
-        } else if is_application_set(object) {
-            Some(Self::ApplicationSet)
-        } else if flux::is_release(object) {
-            Some(Self::HelmRelease)
-        } else {
-            is_sync(object).then_some(Self::Kustomization)
+        match object.kind() {
+            "Application" => argo::is_application(object).then_some(Self::Application),
+            "ApplicationSet" => is_application_set(object).then_some(Self::ApplicationSet),
+            "HelmRelease" => flux::is_release(object).then_some(Self::HelmRelease),
+            "Kustomization" => is_sync(object).then_some(Self::Kustomization),
+            _ => None,
         }
     }
 

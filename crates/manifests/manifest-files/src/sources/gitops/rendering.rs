@@ -31,9 +31,7 @@ async fn render_chart(
     let installation = release.installation.as_ref().map_err(|reason| anyhow!("{reason}"))?;
     let (path, chart_name) = match &installation.chart {
         ChartSource::Local(path) => (path.clone(), paths::display(path)),
-        ChartSource::Remote(chart) => {
-            (chart.get(request, workspace).await.map_err(anyhow::Error::msg)?, chart.to_string())
-        }
+        ChartSource::Remote(chart) => (chart.get(&request.boundary, workspace).await?, chart.to_string()),
     };
     let directory = workspace.directory()?;
     let mut helm = installation.options.clone();
@@ -52,7 +50,7 @@ async fn render_chart(
     let mut target = match helm::render(chart, &request, role, workspace).await? {
         Rendered::Target(target) => *target,
         Rendered::Skipped(skipped) | Rendered::NotInstalled(skipped) => bail!(without_temporary_paths(&skipped.reason)),
-        Rendered::Nothing => bail!("its chart cannot be installed"),
+        Rendered::Nothing | Rendered::Releases(_) => bail!("its chart cannot be installed"),
     };
     for error in &mut target.errors {
         error.message = without_temporary_paths(&error.message);
@@ -113,7 +111,7 @@ fn write_values(installation: &Installation, chart: &Path, directory: &Path) -> 
 fn is_fault_of_manifests(message: &str, release: &Release, installation: &Installation) -> bool {
     let original = release.object.written();
     let has_all_values = installation.assumptions.is_empty() && !original.to_string().contains("${");
-    has_all_values && (release.local_chart().is_some() || helm::violates_schema(message))
+    has_all_values && (release.local_chart().is_some() || helm::is_fault_of_values(message))
 }
 
 /// Points all locations at the `HelmRelease` or `Application`, because the user cannot edit a downloaded chart.

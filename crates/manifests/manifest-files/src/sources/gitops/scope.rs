@@ -1,7 +1,7 @@
 //! Resolves the object references and the paths in a Flux or Argo CD object. Only the paths that the [`Boundary`]
 //! permits are resolved.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use squall_collections::Order;
@@ -10,7 +10,7 @@ use crate::boundary::Boundary;
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::request::Request;
 use crate::sources::{helm, paths};
-use crate::target::{Document, Target};
+use crate::target::{Document, Target, may_share_cluster};
 
 /// The objects of all [targets](crate::target), by kind and name.
 pub struct Catalog<'a>(HashMap<String, Vec<Listed<'a>>>);
@@ -28,9 +28,12 @@ pub struct Scope<'a> {
     pub target: &'a Target,
     /// The directories in which paths are resolved.
     pub roots: Roots,
+    /// The sources that are known to be this repository. See [`own_sources`](super::own_sources).
+    pub own_sources: &'a HashSet<String>,
 }
 
 /// The directories that may be the root of the repository. They are tried in order.
+#[derive(Clone)]
 pub struct Roots {
     pub directories: Vec<PathBuf>,
     pub boundary: Boundary,
@@ -41,7 +44,7 @@ impl<'a> Catalog<'a> {
     pub fn new(targets: &'a [Target]) -> Self {
         let mut objects: HashMap<_, Vec<_>> = HashMap::new();
         for target in targets {
-            for document in &target.documents {
+            for document in target.documents.iter().filter(|it| is_referable(it.kind())) {
                 objects.entry(document.title()).or_default().push(Listed { target, document });
             }
         }
@@ -51,15 +54,30 @@ impl<'a> Catalog<'a> {
     /// Finds the object that the target `from` refers to. An empty namespace matches any namespace, because Flux may
     /// fill it in later.
     ///
-    /// An object in `from` is preferred. The next choice is an object in a target with a similar path, such as
-    /// `sources/staging` for `apps/staging`.
+    /// An object in `from` is preferred. The next choice is an object in the same environment. If the files name no
+    /// environments, it is an object in a target with a similar path, such as `sources/staging` for `apps/staging`.
     pub fn find(&self, from: &Target, title: &str, namespace: &str) -> Option<&'a Document> {
-        let is_visible = |it: &&Listed<'_>| namespace.is_empty() || it.document.namespace_or(namespace) == namespace;
+        self.closest(from, title, namespace).map(|listed| listed.document)
+    }
+
+    /// Returns whether `from` or its environment has the object, so that no other target can have a better match.
+    pub fn is_settled(&self, from: &Target, title: &str, namespace: &str) -> bool {
+        self.closest(from, title, namespace)
+            .is_some_and(|it| it.target.name == from.name || it.target.shares_environment(from))
+    }
+
+    fn closest(&self, from: &Target, title: &str, namespace: &str) -> Option<&Listed<'a>> {
+        let is_visible = |it: &&Listed<'_>| {
+            // A source of charts is the same in every cluster, but values are not.
+            let is_near = !it.document.group().is_empty()
+                || may_share_cluster(from.environment.as_ref(), it.target.environment.as_ref());
+            is_near && (namespace.is_empty() || it.document.namespace_or(namespace) == namespace)
+        };
         let closeness = |it: &&Listed<'a>| {
             let shared = it.target.name.split('/').filter(|part| from.name.split('/').any(|own| own == *part));
-            (it.target.name == from.name, shared.count(), &it.target.name)
+            (it.target.name == from.name, it.target.shares_environment(from), shared.count(), &it.target.name)
         };
-        self.0.get(title)?.iter().filter(is_visible).max_by_key(closeness).map(|listed| listed.document)
+        self.0.get(title)?.iter().filter(is_visible).max_by_key(closeness)
     }
 }
 
@@ -87,6 +105,19 @@ impl Roots {
         let mut found = self.candidates(path).filter(|path| path.is_dir());
         // The path `.` exists in every candidate directory, so prefer the last candidate, which is the repository.
         if paths::is_root(path) { found.last() } else { found.next() }
+    }
+
+    /// Returns whether a path is certainly missing. A path below an empty directory may be in a submodule that is not checked
+    /// out.
+    pub fn lacks(&self, path: &str) -> bool {
+        let full = |root: &PathBuf| paths::absolute(&root.join(path.trim_start_matches('/')));
+        let is_missing = |path: PathBuf| {
+            let existing = path.ancestors().find(|it| it.symlink_metadata().is_ok()).filter(|it| *it != path);
+            existing.and_then(|it| it.read_dir().ok()).is_some_and(|mut entries| entries.next().is_some())
+        };
+        !path.contains('$')
+            && self.directories.iter().map(full).all(is_missing)
+            && self.directories.iter().map(full).any(|it| self.boundary.permits(&it))
     }
 
     /// Returns the values files that match `pattern`, in sorted order. The pattern is relative to the root.
@@ -121,4 +152,9 @@ impl Roots {
             (candidate.exists() && self.boundary.permits(&candidate)).then_some(candidate)
         })
     }
+}
+
+/// Returns whether a Flux object can take values or files from an object of this kind.
+fn is_referable(kind: &str) -> bool {
+    kind.ends_with("Repository") || matches!(kind, "Bucket" | "ConfigMap" | "HelmChart" | "Secret")
 }

@@ -1,28 +1,26 @@
 //! Finds the directories that a Flux `Kustomization` or an Argo CD `Application` applies. Also reads the settings for
 //! each directory.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 use serde_json::{Value, json};
 use squall_collections::CollectMap;
 
 use super::release::scalar;
-use super::scope::{Catalog, Roots, Scope};
+use super::scope::Scope;
 use super::{argo, flux};
 use crate::customization::Customization;
 use crate::deploy_tool::DeployTool;
-use crate::sources::request::Request;
 use crate::sources::workload::items;
 use crate::sources::{helm, kustomize, paths};
-use crate::target::{Document, Target};
+use crate::target::Document;
 
 /// The source that `flux bootstrap` creates. It points to the repository with the cluster's configuration.
 const BOOTSTRAP_SOURCE: &str = "GitRepository flux-system";
 
 /// A directory that a Flux `Kustomization` or an Argo CD `Application` applies.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Synced {
     /// The `Kustomization` or the `Application`.
     pub object: Document,
@@ -34,6 +32,10 @@ pub struct Synced {
     pub is_overlay: bool,
     /// Whether Flux or Argo CD also searches the subdirectories for manifests.
     pub is_recursive: bool,
+    /// The pattern of the files that Argo CD reads; `None` for all.
+    pub include: Option<String>,
+    /// The pattern of the files that Argo CD leaves out.
+    pub exclude: Option<String>,
     /// The namespace for objects that do not specify one.
     pub namespace: Option<String>,
     /// The tool that applies the directory.
@@ -48,22 +50,15 @@ pub struct Synced {
     pub assumptions: Vec<String>,
 }
 
-/// Returns the local directories that the Flux and Argo CD objects in `targets` apply.
-pub fn synced_directories(targets: &[Target], requests: &HashMap<String, Arc<Request>>) -> Vec<Synced> {
-    let mut catalog = None;
-    let mut all = Vec::new();
-    for target in targets.iter().filter(|target| target.all_documents().any(is_sync)) {
-        let Some(request) = requests.get(&target.name) else { continue };
-        let catalog = &*catalog.get_or_insert_with(|| Catalog::new(targets));
-        let scope = Scope { catalog, target, roots: Roots::of(request) };
-        for object in target.all_documents().filter(|object| is_sync(object)) {
-            match argo::is_application(object) {
-                true => all.extend(argo::sources(object).iter().filter_map(|it| of_source(object, it, &scope))),
-                false => all.extend(of_kustomization(object, &scope)),
-            }
+/// Returns the local directories that `object` applies.
+pub fn synced_directories(object: &Document, scope: &Scope<'_>) -> Vec<Synced> {
+    match object {
+        _ if argo::is_application(object) => {
+            argo::sources(object).iter().filter_map(|it| of_source(object, it, scope)).collect()
         }
+        _ if is_sync(object) => Vec::from_iter(of_kustomization(object, scope)),
+        _ => Vec::new(),
     }
-    all
 }
 
 /// Returns whether an object makes Flux or Argo CD apply a directory.
@@ -80,6 +75,8 @@ impl Synced {
             is_overlay: kustomize::file_in(&path).is_some(),
             path,
             is_recursive: false,
+            include: None,
+            exclude: None,
             namespace: None,
             tool,
             customization: Customization::default(),
@@ -94,13 +91,22 @@ fn of_source(application: &Document, source: &Value, scope: &Scope<'_>) -> Optio
     let path = scope.roots.directory(source["path"].as_str()?).filter(|path| !helm::is_chart(path))?;
     // An `.argocd-source` file can override the settings. Do not report an unreadable one, because `argo::read` does.
     let (source, files) = argo::with_overrides(application, source, scope).ok()?;
-    let is_filtered = ["include", "exclude"].iter().any(|field| scalar(&source["directory"][field]).is_some());
+    // The path `.` exists in every repository, so it does not show that the source is this one.
+    let is_foreign = source["path"].as_str().is_some_and(paths::is_root)
+        && !scope.own_sources.is_empty()
+        && !argo::branch(&source).is_some_and(|it| scope.own_sources.contains(&it));
     let is_other_type = ["chart", "helm", "plugin"].iter().any(|field| source.get(field).is_some());
-    if is_filtered || is_other_type || source["targetRevision"].as_str().is_some_and(argo::is_pinned) {
+    if is_foreign
+        || source["repoURL"].as_str().is_some_and(|url| url.starts_with("oci://"))
+        || is_other_type
+        || source["targetRevision"].as_str().is_some_and(argo::is_pinned)
+    {
         return None;
     }
     let mut synced = Synced::verbatim(application, path, DeployTool::of_application(application), scope);
     synced.namespace = scalar(&application.json["spec"]["destination"]["namespace"]);
+    [synced.include, synced.exclude] = ["include", "exclude"].map(|field| scalar(&source["directory"][field]));
+    synced.is_overlay &= synced.include.is_none() && synced.exclude.is_none();
     synced.is_recursive = !synced.is_overlay && source["directory"]["recurse"] == true;
     synced.files = files;
     if !synced.is_overlay {
@@ -168,6 +174,12 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     });
     result.set("images", images.collect());
     result.set("namespace", spec["targetNamespace"].clone());
+    result.set("buildMetadata", spec["buildMetadata"].clone());
+    result.set("patchesStrategicMerge", items(spec, "/patchesStrategicMerge").iter().map(Value::to_string).collect());
+    let steps = items(spec, "/patchesJson6902")
+        .iter()
+        .map(|it| json!({"target": it["target"], "patch": it["patch"].to_string()}));
+    result.set("patchesJson6902", steps.collect());
     result.set("components", components(spec, &synced.path));
     // Unlike kustomize's own fields for labels and annotations, `commonMetadata` leaves pod templates alone.
     let common = spec["commonMetadata"].as_object().cloned().map(|mut metadata| {
@@ -178,13 +190,15 @@ fn of_kustomization(object: &Document, scope: &Scope<'_>) -> Option<Synced> {
     });
     result.set("patches", items(spec, "/patches").iter().cloned().chain(common).collect());
     result.variables = variables(object, scope, &mut synced.assumptions);
-    let sources = items(spec, "/postBuild/substituteFrom").iter().filter_map(|it| flux::find(it, object, scope).ok());
-    synced.secrets = sources.filter(|source| source.kind() == "Secret").cloned().collect();
+    let sources = || items(spec, "/postBuild/substituteFrom").iter().map(|it| flux::find(it, object, scope).ok());
+    let is_complete = result.variables.is_some() && sources().all(|source| source.is_some());
+    result.variable_names = is_complete.then(|| sources().flatten().flat_map(flux::keys).cloned().collect());
+    synced.secrets = sources().flatten().filter(|source| source.kind() == "Secret").cloned().collect();
     Some(synced)
 }
 
 /// Returns whether the source of a `Kustomization` appears to be a branch of this repository.
-fn reads_work_tree(object: &Document, scope: &Scope<'_>) -> bool {
+pub fn reads_work_tree(object: &Document, scope: &Scope<'_>) -> bool {
     let reference = &object.json["spec"]["sourceRef"];
     let source = flux::find(reference, object, scope).ok();
     if reference["kind"] != "GitRepository" || source.and_then(flux::pinned_revision).is_some() {
@@ -208,8 +222,7 @@ fn variables(object: &Document, scope: &Scope<'_>, assumptions: &mut Vec<String>
         let is_readable = |source: &&Document| source.written().get("sops").is_none();
         match flux::find(reference, object, scope).ok().filter(is_readable) {
             Some(source) => {
-                let entries = ["data", "stringData"].iter().filter_map(|it| source.json[it].as_object()).flatten();
-                variables.extend(entries.filter_map(|(key, _)| Some((key.clone(), flux::entry(source, key)?))));
+                variables.extend(flux::keys(source).filter_map(|key| Some((key.clone(), flux::entry(source, key)?))));
             }
             None => assumptions.push(format!("the variables in {} cannot be read here", flux::title(reference))),
         }

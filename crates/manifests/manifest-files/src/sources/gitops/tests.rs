@@ -1,11 +1,10 @@
 //! Tests of how releases and deploy tools are read. None of them runs Helm.
 
-use std::collections::HashMap;
-use std::sync::Arc;
+use std::collections::HashSet;
 
 use expect_test::expect;
 
-use super::{ChartSource, take_releases};
+use super::{Catalog, ChartSource, Roots, Scope, releases};
 use crate::boundary::Boundary;
 use crate::deploy_tool::DeployTool;
 use crate::sources::tests::{Tree, deployment, target};
@@ -27,10 +26,12 @@ fn installations(header: &str, specs: &[&str]) -> String {
     let tree = Tree::new(&files.map(|file| (file, "")));
     std::os::unix::fs::symlink(tree.path("outside"), tree.path("repo/link")).unwrap();
     let request = Request { boundary: Boundary::default().with([tree.path("repo")]), ..tree.request(&["repo"]) };
-    let requests = HashMap::from([("apps".to_owned(), Arc::new(request))]);
+    let own_sources = &HashSet::new();
     let describe = |spec: &&str| {
-        let mut targets = [target("apps", &format!("{header}\nspec: {{{spec}}}")), target("sources", SOURCES)];
-        let line = take_releases(&mut targets, &requests).remove(0).installation.map(|it| {
+        let targets = [target("apps", &format!("{header}\nspec: {{{spec}}}")), target("sources", SOURCES)];
+        let scope =
+            Scope { catalog: &Catalog::new(&targets), target: &targets[0], roots: Roots::of(&request), own_sources };
+        let line = releases(&targets[0].documents[0], &scope).remove(0).installation.map(|it| {
             let chart = match it.chart {
                 ChartSource::Local(path) => path.display().to_string(),
                 ChartSource::Remote(chart) => format!("{} {chart}", chart.repository),
@@ -38,7 +39,7 @@ fn installations(header: &str, specs: &[&str]) -> String {
             let others = [it.options.set, it.options.set_string, it.assumptions];
             format!("{}/{}: {chart} {:?} {others:?}", it.namespace, it.options.release.unwrap(), it.values)
         });
-        assert!(targets[0].documents.is_empty());
+
         tree.short(line.unwrap_or_else(|reason| reason)) + "\n"
     };
     specs.iter().map(describe).collect()
@@ -106,8 +107,8 @@ async fn deploy_tool_is_inferred() {
     let web = &deployment("web");
     let in_wave = &web.replacen("name: web", "name: web, annotations: {argocd.argoproj.io/sync-wave: '1'}", 1);
     for (manifest, header, spec, expected) in [
-        (web, APPLICATION, "source: {path: sync}", DeployTool::KUBECTL),
-        (in_wave, APPLICATION, "source: {path: sync}", DeployTool::ARGOCD),
+        (web, APPLICATION, "source: {path: elsewhere}", DeployTool::KUBECTL),
+        (in_wave, APPLICATION, "source: {path: elsewhere}", DeployTool::ARGOCD),
         (in_wave, APPLICATION, "source: {path: apps/web}", DeployTool::ARGOCD_NO_PRUNE),
         (web, APPLICATION, "source: {path: apps/web}, syncPolicy: {automated: {prune: true}}", DeployTool::ARGOCD),
         (web, KUSTOMIZATION, "path: ./apps, prune: true, sourceRef: {kind: GitRepository}", DeployTool::FLUX),

@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::Value;
-use squall_objects::ObjectId;
 
 use super::argo;
 use super::scope::Roots;
@@ -43,25 +42,22 @@ pub struct UntestedSync {
 /// Sets the deploy tool of each [target](crate::target), except for charts. `others` has the absolute paths of the
 /// targets that were found but not rendered.
 ///
-/// Also removes each `Application` and Flux `Kustomization` from its target, and returns those whose manifests are not
-/// tested as deployed. The objects in `built` are never returned, because their manifests have separate targets. Each
-/// entry of `built` has the name of the target that defines the object, and the object's ID.
+/// Also removes each remaining `Application` and Flux `Kustomization` from its target, and returns those whose manifests
+/// are not tested as deployed.
 pub fn infer_tools(
     targets: &mut [Target],
     requests: &HashMap<String, Arc<Request>>,
     others: &[PathBuf],
-    built: &HashSet<(String, ObjectId)>,
 ) -> Vec<UntestedSync> {
     let mut untested = Vec::new();
-    let directories: Vec<PathBuf> = targets.iter().map(directory_of).collect();
+    let has_syncs = targets.iter().flat_map(|target| &target.documents).any(is_sync);
+    let directories =
+        Vec::from_iter(targets.iter().map(|it| if has_syncs { directory_of(it) } else { PathBuf::new() }));
     let covered: HashSet<&Path> = directories.iter().chain(others).flat_map(|path| spellings(path)).collect();
     let mut tools = HashMap::new();
     for target in targets.iter_mut() {
         let Some(request) = requests.get(&target.name) else { continue };
         for document in target.documents.iter().filter(|document| is_sync(document)) {
-            if built.contains(&(target.name.clone(), document.id(""))) {
-                continue;
-            }
             let synced = synced_directories(document, request);
             if let Some(reason) = reason_to_skip(&synced, &covered) {
                 let skipped =
@@ -73,8 +69,7 @@ pub fn infer_tools(
         target.delegate(is_sync);
     }
     for (target, directory) in targets.iter_mut().zip(&directories) {
-        if !matches!(target.kind, TargetKind::Chart { .. }) && target.customization.is_none() && !target.tool.is_helm()
-        {
+        if !matches!(target.kind, TargetKind::Chart { .. }) && target.owners.is_empty() && !target.tool.is_helm() {
             let synced_by = spellings(directory).find_map(|path| tools.get(path).copied());
             let annotated = || target.documents.iter().any(has_argo_annotation).then_some(DeployTool::ARGOCD);
             target.tool = synced_by.or_else(annotated).unwrap_or_default();

@@ -1,5 +1,7 @@
 //! Replaces the calls of a function in a Go template. Line numbers stay the same.
 
+use std::ops::Range;
+
 /// A function, and what to write in place of each call.
 pub struct Replacement<'a> {
     /// The name of the function.
@@ -43,6 +45,23 @@ impl Replacement<'_> {
         }
         rest
     }
+}
+
+/// Returns the position of each action in a template, including its braces.
+pub fn positions(template: &str) -> Vec<Range<usize>> {
+    let (mut found, mut end) = (Vec::new(), 0);
+    while let Some(start) = template[end..].find("{{").map(|offset| end + offset) {
+        end = start + 2;
+        while end < template.len() {
+            let token = &template[end..end + token_len(&template[end..])];
+            end += token.len();
+            if ["}}", "-}}"].contains(&token) {
+                break;
+            }
+        }
+        found.push(start..end);
+    }
+    found
 }
 
 /// Returns the length of the first token of an action.

@@ -29,9 +29,8 @@ pub fn definition_file(chart: &Path) -> PathBuf {
 }
 
 impl ChartCopy {
-    /// Copies a chart into an empty directory.
-    pub fn make(chart: &Path, request: &Request, directory: &Path) -> anyhow::Result<Self> {
-        let mut contents = Contents::read(chart, &request.boundary)?;
+    /// Writes a chart into an empty directory.
+    pub fn make(mut contents: Contents, request: &Request, directory: &Path) -> anyhow::Result<Self> {
         if request.helm.replaces_defaults {
             contents = contents.unpacked()?;
             contents.files.insert("values.yaml".into(), Vec::new());

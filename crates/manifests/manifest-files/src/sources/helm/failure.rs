@@ -33,6 +33,16 @@ pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Optio
     output.contains("library charts are not installable").then(|| LIBRARY.to_owned())
 }
 
+/// Whether a template or a values file cannot be parsed, whatever the other files contain.
+pub fn is_syntax_error(output: &str) -> bool {
+    ["parse error at", "failed to parse", "cannot load values.yaml"].iter().any(|start| output.contains(start))
+}
+
+/// Whether a downloaded chart would fail in any cluster with these values.
+pub fn is_fault_of_values(output: &str) -> bool {
+    violates_schema(output) || is_syntax_error(output)
+}
+
 /// Whether a chart refused to render, with `required`, `fail` or its schema.
 pub fn demands_values(output: &str) -> bool {
     output.contains("execution error at") || violates_schema(output)

@@ -1,26 +1,18 @@
 //! Downloads a chart with `helm pull`, through a cache in the user's cache directory.
 
-use std::cmp::Reverse;
 use std::fmt::{self, Display};
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use ring::digest::{SHA256, digest};
+use futures_util::FutureExt;
 use serde_json::Value;
-use squall_collections::Order;
 
-use crate::sources::request::Request;
+use crate::boundary::Boundary;
+use crate::downloads::{Download, Item};
+use crate::sources::contents::Contents;
 use crate::sources::tool::{Invocation, Network, Tool};
 use crate::sources::workspace::Workspace;
-
-/// How long the cache keeps using a chart for a version range, such as `1.x`.
-const RANGE_LIFETIME: Duration = Duration::from_secs(3600);
-/// The maximum number of charts in the cache. The oldest are removed first.
-const MAX_CACHED_CHARTS: usize = 1_000;
-/// The maximum size of the cache.
-const MAX_CACHED_BYTES: u64 = 256 << 20;
 
 /// A chart in a Helm repository or an OCI registry. All fields are untrusted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -62,32 +54,29 @@ impl RemoteChart {
     }
 
     /// Returns the path of the chart's archive. The file exists until `workspace` is dropped.
-    pub async fn get(&self, request: &Request, workspace: &Workspace) -> Result<PathBuf, String> {
-        let describe = |error| format!("the chart {self} cannot be downloaded: {error:#}");
-        let download = async { self.get_through_cache(request, workspace).await.map_err(describe) };
-        workspace.download_once(self.cache_key(), download).await
+    pub async fn get(&self, boundary: &Boundary, workspace: &Workspace) -> anyhow::Result<PathBuf> {
+        let (bytes, path) =
+            (self.archive(boundary).await.map_err(anyhow::Error::msg)?, workspace.directory()?.join("chart.tgz"));
+        fs::write(&path, bytes).context("writing to the temporary directory")?;
+        Ok(path)
     }
 
-    async fn get_through_cache(&self, request: &Request, workspace: &Workspace) -> anyhow::Result<PathBuf> {
-        let arguments = self.arguments()?;
-        let directory = workspace.directory()?;
-        let cached =
-            crate::user_cache::user_cache().map(|cache| cache.join("charts")).map(|cache| cache.join(self.cache_key()));
-        let copy = directory.join("chart.tgz");
-        let is_usable = |file: &&PathBuf| {
-            self.is_pinned() || request.boundary.is_offline || age(file).is_some_and(|age| age < RANGE_LIFETIME)
+    /// Returns the chart's archive.
+    pub async fn archive(&self, boundary: &Boundary) -> Download {
+        let title = format!("the chart {self}");
+        let arguments = self.arguments().map_err(|error| format!("{title} cannot be downloaded: {error}"))?;
+        let item =
+            Item { title, source: self.repository.clone(), key: format!("{self:?}"), is_pinned: self.is_pinned() };
+        let download = async {
+            let workspace = Workspace::default();
+            let directory = workspace.directory()?;
+            self.download(arguments, &directory).await?;
+            Ok(fs::read(fs::read_dir(&directory)?.next().context("helm wrote no file")??.path())?)
         };
-        if cached.as_ref().filter(is_usable).is_some_and(|cached| fs::copy(cached, &copy).is_ok()) {
-            return Ok(copy);
-        }
-        ensure!(!request.boundary.is_offline, "--offline is set, and the chart is not in the cache");
-        workspace.with_download_timeout(self.download(arguments, &directory)).await??;
-        fs::rename(fs::read_dir(&directory)?.next().context("helm wrote no file")??.path(), &copy)?;
-        if let Some(cached) = cached {
-            // The cache only saves time. A home directory that is read-only must not fail the test.
-            store(&copy, &cached).ok();
-        }
-        Ok(copy)
+        boundary
+            .downloads
+            .get(item, boundary.is_offline, download.boxed(), |bytes| Contents::of_archive(bytes).map(drop))
+            .await
     }
 
     async fn download(&self, arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
@@ -118,7 +107,10 @@ impl RemoteChart {
         };
         ensure!(name.split('/').all(is_word), "{name:?} is not the name of a chart");
         ensure!(!version.contains(['/', '\\']), "{version:?} is not a version");
-        let mut arguments = Vec::from_iter(self.is_plain_http.then(|| "--plain-http".to_owned()));
+        // As in Docker, a registry on this machine needs no TLS.
+        let is_local = ["oci://127.0.0.1:", "oci://localhost:"].iter().any(|start| repository.starts_with(start))
+            && !repository.contains('@');
+        let mut arguments = Vec::from_iter((self.is_plain_http || is_local).then(|| "--plain-http".to_owned()));
         arguments.extend(match scheme {
             "oci" if self.is_digest() => vec!["--".into(), format!("{repository}/{name}@{version}")],
             "oci" => vec![format!("--version={version}"), "--".into(), format!("{repository}/{name}")],
@@ -130,39 +122,11 @@ impl RemoteChart {
     fn is_digest(&self) -> bool {
         self.version.starts_with("sha256:")
     }
-
-    fn cache_key(&self) -> String {
-        let hash = digest(&SHA256, format!("{self:?}").as_bytes());
-        hash.as_ref().iter().map(|byte| format!("{byte:02x}")).chain([".tgz".to_owned()]).collect()
-    }
 }
 
 async fn pull(arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
-    let command = Invocation::new(Tool::Helm, Network::Allowed).args(["pull", "--destination"]).arg(directory);
+    let command = Invocation::download(Tool::Helm).args(["pull", "--destination"]).arg(directory);
     command.args(arguments).output().await.map(drop)
-}
-
-fn age(file: &Path) -> Option<Duration> {
-    file.metadata().ok()?.modified().ok()?.elapsed().ok()
-}
-
-/// Adds an archive to the cache atomically, and removes the oldest charts beyond the limits.
-fn store(archive: &Path, cached: &Path) -> anyhow::Result<()> {
-    let cache = cached.parent().context("the cache has no directory")?;
-    fs::create_dir_all(cache)?;
-    let file = tempfile::NamedTempFile::new_in(cache)?;
-    fs::copy(archive, &file)?;
-    file.persist(cached)?;
-    let mut entries = fs::read_dir(cache)?.collect::<Result<Vec<_>, _>>()?;
-    entries.order_by_key(|entry| Reverse(entry.metadata().and_then(|metadata| metadata.modified()).ok()));
-    let mut bytes = 0_u64;
-    for (index, entry) in entries.iter().enumerate() {
-        bytes = bytes.saturating_add(entry.metadata()?.len());
-        if index >= MAX_CACHED_CHARTS || bytes > MAX_CACHED_BYTES {
-            fs::remove_file(entry.path())?;
-        }
-    }
-    Ok(())
 }
 
 #[cfg(test)]

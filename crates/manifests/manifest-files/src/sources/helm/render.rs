@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use futures_util::future::OptionFuture;
@@ -10,7 +10,8 @@ use futures_util::future::OptionFuture;
 use super::copy::{CHART_FILE, ChartCopy, definition_file};
 use super::origin::Origins;
 use super::{
-    command, extra_values, failure, hooks, next, output, pseudonyms, release, schema, upgrade, version, volatile,
+    command, dependencies, extra_values, failure, hooks, next, output, pseudonyms, release, schema, upgrade, version,
+    volatile,
 };
 use crate::deploy_tool::DeployTool;
 use crate::sources::contents::Contents;
@@ -51,8 +52,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         target.errors.push(ReadError { location, message: format!("helm cannot render {name}:\n{cause}") });
         Rendered::Target(Box::new(target))
     };
-    let (path, options, directory) = (chart.path.clone(), request.clone(), workspace.directory()?);
-    let copy = match background::run(move || ChartCopy::make(&path, &options, &directory)).await? {
+    let copy = match make_copy(&chart.path, request, workspace.directory()?, &mut target).await {
         Ok(copy) if copy.is_library && !chart.is_named => return Ok(Rendered::Nothing),
         Ok(copy) if copy.is_library => return Ok(Rendered::Skipped(skipped(failure::LIBRARY.to_owned()))),
         Ok(copy) => copy,
@@ -86,7 +86,7 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
     // A chart that fails without values may be working as intended. So skip such a chart if Squall found it by
     // searching a directory.
     let missing = extra_values::missing(&chart.path, copy.unpacked.as_ref().ok(), &request.helm, &renderings.outcome);
-    if let Some(reason) = missing.filter(|_| !chart.is_named) {
+    if let Some(reason) = missing.filter(|_| !chart.is_named || request.helm.are_values_found) {
         return Ok(Rendered::Skipped(skipped(reason.replace(&*copy.path.to_string_lossy(), &name))));
     }
     request.helm.is_upgrade = renderings.installation.is_some();
@@ -116,7 +116,13 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         }
         Outcome::Failed(output) => {
             let output = output.replace(&*copy.path.to_string_lossy(), &name);
-            match failure::reason_to_skip(&output, &name, &request.helm) {
+            // The templates may need the definitions or the default values of a missing subchart.
+            let missing = target
+                .unknown
+                .first()
+                .filter(|_| !failure::is_syntax_error(&output))
+                .map(|part| part.skipped.reason.clone());
+            match missing.or_else(|| failure::reason_to_skip(&output, &name, &request.helm)) {
                 Some(reason) => Rendered::Skipped(skipped(reason)),
                 None => broken(target, failure::position(&output).map_or(location, |it| origins.locate(&it)), &output),
             }
@@ -126,6 +132,19 @@ pub async fn render(chart: Entry, request: &Request, role: Role, workspace: &Wor
         }
         Outcome::Aborted(reason) => Rendered::Skipped(skipped(reason)),
     })
+}
+
+/// Copies a chart with its dependencies, and records in `target` those that cannot be downloaded.
+async fn make_copy(
+    chart: &Path,
+    request: &Request,
+    directory: PathBuf,
+    target: &mut Target,
+) -> anyhow::Result<ChartCopy> {
+    let (contents, unknown) = dependencies::read(chart, request).await?;
+    let request = request.clone();
+    target.unknown = unknown;
+    background::run(move || ChartCopy::make(contents, &request, &directory)).await?
 }
 
 /// Replaces the random values of a rendered chart by fixed ones, and records the IDs of its objects.

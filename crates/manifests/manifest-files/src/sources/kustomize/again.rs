@@ -1,17 +1,17 @@
 //! Builds a kustomization again with edited files.
 
-use std::cell::OnceCell;
 use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use anyhow::{Result, bail};
 use serde_json::Value;
 use squall_api::manifest;
 
 use super::copy::Inputs;
-use super::file::file_in;
+use super::file::{Kustomization, file_in};
 use super::select::Graph;
+use super::staging;
 use crate::boundary::{self, Boundary};
 use crate::customization::Customization;
 use crate::sources::tool::Outcome;
@@ -27,7 +27,7 @@ pub struct OverlayFiles {
     boundary: Boundary,
     customization: Option<Arc<Customization>>,
     /// This kustomization and all kustomizations that it includes.
-    graph: OnceCell<Graph>,
+    graph: OnceLock<Graph>,
 }
 
 impl OverlayFiles {
@@ -39,7 +39,7 @@ impl OverlayFiles {
             boundary.text(&file).ok().and_then(|text| manifest::parse(&text).ok()).unwrap_or_default();
         customization.iter().for_each(|it| it.apply(&mut kustomization));
         let directory = boundary::resolve(directory);
-        Self { file, kustomization, directory, boundary: boundary.clone(), customization, graph: OnceCell::new() }
+        Self { file, kustomization, directory, boundary: boundary.clone(), customization, graph: OnceLock::new() }
     }
 
     /// Whether this kustomization includes the kustomization at `file`, which is a canonical path.
@@ -58,8 +58,21 @@ impl OverlayFiles {
             customization.apply(&mut edited);
             *text = manifest::to_yaml(&edited);
         }
-        let included = self.graph().visit([self.directory.as_path()], &mut HashSet::new());
-        let output = match Inputs::new(&self.directory, &included, &self.boundary).build(texts).await? {
+        let mut inputs = self.inputs();
+        inputs.edit(texts)?;
+        Self::build(inputs).await
+    }
+
+    pub(super) fn included(&self) -> Vec<&Kustomization> {
+        self.graph().visit([self.directory.as_path()], &mut HashSet::new())
+    }
+
+    pub(super) fn inputs(&self) -> Inputs {
+        Inputs::new(&self.directory, &self.included(), &self.boundary)
+    }
+
+    pub(super) async fn build(inputs: Inputs) -> Result<Vec<Value>> {
+        let output = match staging::build(inputs).await?.outcome {
             Outcome::Succeeded(output) => output,
             Outcome::Failed(message) | Outcome::Aborted(message) => {
                 bail!("kustomize fails: {}", message.lines().last().unwrap_or_default())

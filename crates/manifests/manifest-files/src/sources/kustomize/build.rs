@@ -1,17 +1,15 @@
 //! Turns a kustomization into a [target](crate::target).
 
-use std::collections::BTreeMap;
-
 use squall_api::manifest;
 
 use super::file::Kustomization;
-use super::origin;
 use super::select::Overlay;
+use super::{origin, staging};
 use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
 use crate::sources::tool::Outcome;
 use crate::sources::{background, paths, placeholders};
-use crate::target::{Document, Input, Location, ReadError, Skipped, Target, TargetKind};
+use crate::target::{Document, Input, Location, Objection, ObjectionKind, ReadError, Skipped, Target, TargetKind};
 
 /// The label or annotation that exempts an object from Flux's variable substitution.
 const FLUX_SUBSTITUTE: &str = "kustomize.toolkit.fluxcd.io/substitute";
@@ -38,7 +36,11 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
     let unreadable = included.iter().find_map(|it| it.errors.first().filter(|_| it.json.is_null()));
     let outcome = match unreadable {
         Some(error) => Outcome::Failed(error.message.clone()),
-        None => overlay.inputs(&request.boundary).build(BTreeMap::new()).await?,
+        None => {
+            let built = staging::build(overlay.inputs(&request.boundary)).await?;
+            (target.unknown, target.build_options) = (built.unknown, built.options);
+            built.outcome
+        }
     };
     Ok(match outcome {
         Outcome::Succeeded(output) => {
@@ -53,7 +55,12 @@ pub async fn build(overlay: Overlay, request: &Request) -> anyhow::Result<Render
             Rendered::Target(Box::new(background::run(read).await?))
         }
         Outcome::Failed(output) => {
-            if let Some(reason) = reason_to_skip(&output, &name, &included) {
+            let is_at_fault =
+                included.iter().any(|it| !it.errors.is_empty() || it.missing.iter().any(|path| output.contains(path)));
+            let needed_part = target.unknown.drain(..).next().filter(|_| !is_at_fault);
+            let needed_part = needed_part
+                .map(|part| format!("it cannot be built without {}: {}", part.skipped.what, part.skipped.reason));
+            if let Some(reason) = reason_to_skip(&output, &name, &included).or(needed_part) {
                 return Ok(Rendered::Skipped(skipped(reason)));
             }
             let syntax_error = included.iter().find_map(|kustomization| kustomization.errors.first());
@@ -88,10 +95,20 @@ fn read(output: &str, overlay: &Overlay, location: &Location, request: &Request,
     }
     origin::assign(overlay, &mut target.documents);
     let Some(variables) = variables else { return };
+    let defined = target.customization.as_ref().and_then(|it| it.variable_names.as_ref());
     let mut room = MAX_SUBSTITUTED_BYTES;
     for (document, text) in target.documents.iter_mut().zip(texts).filter(|(_, text)| text.contains("${")) {
         if ["labels", "annotations"].iter().any(|it| document.json["metadata"][it][FLUX_SUBSTITUTE] == "disabled") {
             continue;
+        }
+        let is_undefined =
+            |name: &&str| !variables.contains_key(*name) && defined.is_some_and(|all| !all.contains(*name));
+        if let Some(name) = placeholders::required_variables(text).find(is_undefined) {
+            let message = format!(
+                "the variable {name} is not defined in postBuild, so Flux fails\n\
+                 Before kustomize-controller 1.9, it becomes empty. To leave it to a shell, write $${{{name}}}."
+            );
+            target.objections.push(Objection::to(ObjectionKind::Refused, document, "", message));
         }
         let text = placeholders::substitute(text.strip_suffix('\n').unwrap_or(text), &variables, room);
         room = room.saturating_sub(text.as_ref().map_or(room, String::len));

@@ -13,14 +13,12 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_objects::escape::shell_word;
 
-use super::file::{FILE_NAMES, Kustomization};
+use super::file::{FILE_NAMES, Kustomization, is_override};
 use crate::boundary::{self, Boundary, Outside};
-use crate::sources::tool::{Invocation, Network, Outcome, Tool};
+use crate::sources::tool::{Invocation, KUSTOMIZE_COMMANDS, Network, Outcome};
 use crate::sources::workspace::Workspace;
 use crate::sources::{background, paths, patterns};
 
-/// The commands that build a kustomization. They are tried in order.
-const BUILDERS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
 /// Plugins may read files that no kustomization lists. Such a file is not copied if it exceeds this size.
 const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 /// The maximum number of files and directories that are searched for the inputs of plugins.
@@ -31,17 +29,36 @@ const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
 /// Everything that a kustomization is built from. All paths are canonical.
 #[derive(Debug, Clone, Default)]
 pub struct Inputs {
-    directory: PathBuf,
-    boundary: Boundary,
+    pub(super) directory: PathBuf,
+    pub(super) boundary: Boundary,
     /// The content of each kustomization file.
-    kustomizations: BTreeMap<PathBuf, Value>,
+    pub(super) kustomizations: BTreeMap<PathBuf, Value>,
     directories: BTreeSet<PathBuf>,
     /// All files, including the kustomization files.
     pub files: BTreeSet<PathBuf>,
     /// Where each symbolic link leads.
     pub links: BTreeMap<PathBuf, PathBuf>,
-    remotes: Vec<String>,
-    refused: Vec<Outside>,
+    pub(super) remotes: Vec<String>,
+    pub(super) refused: Vec<Outside>,
+    /// The files that are added, or whose content is replaced.
+    pub(super) texts: BTreeMap<PathBuf, String>,
+    /// The further places to which files are copied, each with its file.
+    pub(super) imports: BTreeMap<PathBuf, PathBuf>,
+    /// What each kustomization consists of, by its directory.
+    pub(super) outlines: BTreeMap<PathBuf, Outline>,
+}
+
+/// What one kustomization consists of.
+#[derive(Debug, Clone, Default)]
+pub struct Outline {
+    /// The directories that it includes.
+    pub bases: Vec<PathBuf>,
+    /// The kind and the name of each object in its own files.
+    pub objects: Vec<[String; 2]>,
+    /// The files with its downloaded and rendered objects.
+    pub added_files: Vec<PathBuf>,
+    /// Whether a part of it cannot be rendered.
+    pub is_partial: bool,
 }
 
 impl Inputs {
@@ -52,6 +69,15 @@ impl Inputs {
         for kustomization in included {
             if let Ok(file) = boundary.check(&kustomization.file) {
                 inputs.files.insert(file.clone());
+                let outline = inputs.outline(&file.with_file_name(""));
+                outline.bases.extend(kustomization.directories.iter().map(|child| child.real.clone()));
+                outline.objects.extend(
+                    kustomization
+                        .objects
+                        .iter()
+                        .filter(|it| !is_override(&it.json))
+                        .map(|it| [it.kind(), it.name()].map(Into::into)),
+                );
                 inputs.kustomizations.insert(file, kustomization.json.clone());
             }
             inputs.directories.extend(kustomization.directories.iter().map(|child| child.real.clone()));
@@ -64,6 +90,41 @@ impl Inputs {
             }
         }
         inputs
+    }
+
+    /// Adds the inputs of a remote base.
+    pub(super) fn merge(&mut self, base: Self) {
+        self.kustomizations.extend(base.kustomizations);
+        self.directories.extend(base.directories);
+        self.files.extend(base.files);
+        self.remotes.extend(base.remotes);
+        self.outlines.extend(base.outlines);
+    }
+
+    pub(super) fn outline(&mut self, directory: &Path) -> &mut Outline {
+        self.outlines.entry(directory.to_owned()).or_default()
+    }
+
+    /// Replaces the contents of files, by canonical path.
+    pub(super) fn edit(&mut self, texts: BTreeMap<PathBuf, String>) -> anyhow::Result<()> {
+        for (file, text) in texts {
+            match self.kustomizations.get_mut(&file) {
+                Some(json) => {
+                    *json =
+                        manifest::documents(&text).map_err(anyhow::Error::msg)?.into_iter().next().unwrap_or_default();
+                }
+                None => drop(self.texts.insert(file, text)),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the text of a patch that the kustomization in `directory` lists, inline or by its path.
+    pub(super) fn patch_text(&self, entry: &Value, directory: &Path) -> String {
+        let written = [entry, &entry["path"], &entry["patch"]].into_iter().find_map(Value::as_str).unwrap_or_default();
+        let file = boundary::clean(&directory.join(written));
+        let stored = || squall_client::files::text(self.files.get(self.links.get(&file).unwrap_or(&file))?).ok();
+        self.texts.get(&file).cloned().or_else(stored).unwrap_or_else(|| written.to_owned())
     }
 
     fn add_files_below(&mut self, directory: &Path) {
@@ -93,18 +154,18 @@ impl Inputs {
         self.refused.first().map(|it| outside(&it.path)).or_else(|| self.remotes.iter().find_map(of_remote))
     }
 
-    /// Builds the kustomization. `texts` replaces the contents of files, by canonical path.
-    pub async fn build(&self, texts: BTreeMap<PathBuf, String>) -> anyhow::Result<Outcome> {
+    /// Runs kustomize.
+    pub(super) async fn build(&self) -> anyhow::Result<Outcome> {
         if let Some(obstacle) = self.obstacle() {
             return Ok(Outcome::Aborted(obstacle));
         }
         let workspace = Workspace::default();
         let root = workspace.directory()?;
         let (inputs, destination) = (self.clone(), root.clone());
-        if let Err(error) = background::run(move || inputs.copy_to(&destination, &texts)).await? {
+        if let Err(error) = background::run(move || inputs.copy_to(&destination)).await? {
             return Ok(Outcome::Aborted(format!("its files cannot be copied: {error:#}")));
         }
-        for (tool, subcommand) in BUILDERS {
+        for (tool, subcommand) in KUSTOMIZE_COMMANDS {
             let mut command = Invocation::new(tool, Network::unless_offline(self.boundary.is_offline))
                 .arg(subcommand)
                 .arg(below(&root, &self.directory))
@@ -123,20 +184,17 @@ impl Inputs {
         Ok(Outcome::NotInstalled)
     }
 
-    fn copy_to(&self, root: &Path, texts: &BTreeMap<PathBuf, String>) -> anyhow::Result<()> {
+    fn copy_to(&self, root: &Path) -> anyhow::Result<()> {
         for directory in &self.directories {
             fs::create_dir_all(below(root, directory))?;
         }
-        for source in self.files.iter().chain(texts.keys()) {
-            let destination = below(root, source);
+        for (place, source) in self.files.iter().chain(self.texts.keys()).map(|file| (file, file)).chain(&self.imports)
+        {
+            let destination = below(root, place);
             fs::create_dir_all(destination.parent().unwrap_or(root))?;
-            match (self.kustomizations.get(source), texts.get(source)) {
-                (Some(_), Some(text)) => {
-                    let edited = manifest::documents(text).map_err(anyhow::Error::msg)?;
-                    fs::write(destination, manifest::to_yaml(edited.first().unwrap_or(&Value::Null)))?;
-                }
-                (Some(json), None) => fs::write(destination, manifest::to_yaml(json))?,
-                (None, _) if self.is_unchecked_kustomization(source) => {}
+            match (self.kustomizations.get(place), self.texts.get(source)) {
+                (Some(json), _) => fs::write(destination, manifest::to_yaml(json))?,
+                (None, _) if self.is_unchecked_kustomization(place) => {}
                 (None, Some(text)) => fs::write(destination, text)?,
                 (None, None) => drop(fs::copy(source, destination)?),
             }

@@ -5,12 +5,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use serde_json::{Value, json};
+use squall_api::location::SourceLocation;
 use squall_api::manifest;
 use squall_client::files;
 
+use super::charts::Inflation;
+use super::ksops;
 use crate::boundary::{self, Boundary, Outside};
 use crate::customization::Customization;
 use crate::sources::entry::Entry;
+use crate::sources::helm::RemoteChart;
 use crate::sources::workload::items;
 use crate::sources::{paths, separators, template};
 use crate::target::{Document, Location, ReadError};
@@ -18,10 +22,9 @@ use crate::target::{Document, Location, ReadError};
 /// The files that make a directory a kustomization.
 pub const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 /// The fields that list files and directories with objects.
-const RESOURCE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
-/// The fields that configure plugins. Squall cannot tell which files a plugin reads.
-const PLUGIN_FIELDS: [&str; 5] =
-    ["generators", "helmChartInflationGenerator", "helmCharts", "transformers", "validators"];
+pub const RESOURCE_FIELDS: [&str; 3] = ["resources", "bases", "components"];
+/// The fields that configure plugins, besides `generators`. Squall cannot tell which files a plugin reads.
+const PLUGIN_FIELDS: [&str; 3] = ["helmChartInflationGenerator", "transformers", "validators"];
 /// The nested keys whose values are paths. As in kustomize, the keys are case-insensitive.
 const PATH_KEYS: [&str; 6] = ["additionalValuesFiles", "env", "envs", "files", "path", "valuesFile"];
 
@@ -48,6 +51,14 @@ pub struct Kustomization {
     pub links: BTreeMap<PathBuf, PathBuf>,
     /// The resources that are fetched from the network.
     pub remotes: Vec<String>,
+    /// The canonical paths of its `helmCharts` in the repository.
+    pub local_charts: Vec<PathBuf>,
+    /// Its other `helmCharts`.
+    pub remote_charts: Vec<RemoteChart>,
+    /// The listed paths that do not exist.
+    pub missing: Vec<String>,
+    /// The lines of the fields.
+    pub position: SourceLocation,
     /// The listed paths that were not read because the [`Boundary`] does not permit them.
     pub refused: Vec<Outside>,
     /// The objects from the resource files and the generators. Only their kind, name and namespace are kept.
@@ -133,29 +144,49 @@ impl Kustomization {
         reader.result.is_template = !reader.result.errors.is_empty() && text.contains("{{");
         reader.result.disabled =
             text.lines().filter_map(disabled_entry).map(|name| reader.directory.real.join(name)).collect();
-        reader.add_entries(&config.json);
+        reader.add_entries(&mut config.json);
         reader.result.objects.extend(generated_objects(&config));
         let has = |field: &&str| config.json.as_object().is_some_and(|all| all.keys().any(|it| is_key(it, &[field])));
-        Some(Self { has_plugins: PLUGIN_FIELDS.iter().any(has), json: config.json, customization, ..reader.result })
+        Some(Self {
+            has_plugins: reader.result.has_plugins || PLUGIN_FIELDS.iter().any(has),
+            json: config.json,
+            position: config.position,
+            customization,
+            ..reader.result
+        })
     }
 }
 
 impl Reader<'_> {
-    /// Records the entries of all fields. Any string in a top-level list counts as a path, whatever the field's name.
-    fn add_entries(&mut self, config: &Value) {
-        for (field, value) in config.as_object().into_iter().flatten() {
-            for entry in items(value, "").iter().filter_map(Value::as_str) {
-                if let Some(file) = self.add_input(entry).filter(|_| is_key(field, &RESOURCE_FIELDS)) {
-                    let objects = self.parse(&file);
-                    self.result.objects.extend(objects.into_iter().map(identity_only));
+    /// Records the entries of all fields, and the files of ksops and `helmCharts`.
+    fn add_entries(&mut self, config: &mut Value) {
+        for_each_path(config, &mut |field, entry| {
+            let Some(file) = self.add_input(entry) else {
+                self.result.has_plugins |= is_key(field, &["generators"]);
+                return;
+            };
+            if is_key(field, &RESOURCE_FIELDS) {
+                let objects = self.parse(&file);
+                self.result.objects.extend(objects.into_iter().map(identity_only));
+            } else if is_key(field, &["generators"]) {
+                let configs = self.parse(&file);
+                self.result.has_plugins |= configs.iter().any(|config| !ksops::is_config(&config.json));
+                for config in configs.iter().filter(|config| ksops::is_config(&config.json)) {
+                    for file in Vec::from_iter(ksops::files(&config.json).filter_map(|path| self.add_input(path))) {
+                        let text = self.boundary.text(&file).unwrap_or_default();
+                        let objects = manifest::located_documents_lenient(&text).0.into_iter();
+                        self.result.objects.extend(objects.map(|(json, position)| {
+                            identity_only(Document::parsed(json, &paths::display(&file), position))
+                        }));
+                    }
                 }
             }
-            let settings = items(value, "").iter().chain(Some(value).filter(|_| is_key(field, &["openapi"])));
-            for (key, value) in settings.filter_map(Value::as_object).flatten().filter(|it| is_key(it.0, &PATH_KEYS)) {
-                for entry in items(value, "").iter().chain([value]).filter_map(Value::as_str) {
-                    let named = entry.split_once('=').filter(|_| is_key(key, &["files"]));
-                    self.add_input(named.map_or(entry, |(_name, path)| path));
-                }
+        });
+        for chart in Inflation::all(config, &self.directory.real) {
+            match chart.local().map(|path| self.boundary.check(&path)) {
+                Some(Ok(path)) => self.result.local_charts.push(path),
+                Some(Err(outside)) => self.result.refused.push(outside),
+                None => self.result.remote_charts.push(chart.remote()),
             }
         }
     }
@@ -175,6 +206,7 @@ impl Reader<'_> {
             self.result.directories.push(Entry { path, real, is_named: false });
             return None;
         }
+        self.result.missing.extend((!real.exists()).then(|| entry.to_owned()));
         real.is_file().then(|| self.result.inputs.push(real)).map(|()| path)
     }
 
@@ -209,6 +241,39 @@ impl Reader<'_> {
     }
 }
 
+/// Calls `visit` with each path in a kustomization, and with the top-level field that has it. Any string in a top-level
+/// list counts as a path, whatever the field's name.
+pub fn for_each_path(config: &mut Value, visit: &mut dyn FnMut(&str, &mut String)) {
+    fn elements(value: &mut Value) -> &mut [Value] {
+        match value {
+            Value::Array(items) => items,
+            single => std::slice::from_mut(single),
+        }
+    }
+    let fields = config.as_object_mut().into_iter().flatten();
+    for (field, value) in fields.filter(|(field, value)| value.is_array() || is_key(field, &["openapi"])) {
+        for entry in elements(value) {
+            if let Value::String(path) = entry {
+                visit(field, path);
+            }
+            for (key, value) in entry.as_object_mut().into_iter().flatten().filter(|it| is_key(it.0, &PATH_KEYS)) {
+                for entry in elements(value) {
+                    let Value::String(text) = entry else { continue };
+                    let name_len = text.find('=').filter(|_| is_key(key, &["files"])).map_or(0, |end| end + 1);
+                    let mut path = text.split_off(name_len);
+                    visit(field, &mut path);
+                    text.push_str(&path);
+                }
+            }
+        }
+    }
+}
+
+/// Returns whether a generator edits an object that a base has generated.
+pub fn is_override(generator: &Value) -> bool {
+    generator["behavior"] == "merge" || generator["behavior"] == "replace"
+}
+
 fn is_key(key: &str, known: &[&str]) -> bool {
     known.iter().any(|known| known.eq_ignore_ascii_case(key))
 }
@@ -217,7 +282,7 @@ fn generated_objects(config: &Document) -> Vec<Document> {
     let mut objects = Vec::new();
     for (field, kind) in [("/configMapGenerator", "ConfigMap"), ("/secretGenerator", "Secret")] {
         objects.extend(items(&config.json, field).iter().enumerate().map(|(number, generator)| Document {
-            json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
+            json: json!({"kind": kind, "metadata": {"name": generator["name"]}, "behavior": generator["behavior"]}),
             file: config.file.clone(),
             position: template::position_at(config.position.line(&format!("{field}/{number}"))),
             ..Document::default()

@@ -2,12 +2,20 @@
 
 mod again;
 mod build;
+mod charts;
 mod copy;
 mod file;
+mod ksops;
 mod origin;
+mod partial;
+mod patches;
+mod remote;
 mod select;
+mod staging;
 
 pub use again::OverlayFiles;
 pub use build::build;
 pub use file::{FILE_NAMES, bases_of, file_in, inputs_of};
+
 pub use select::{Overlay, select};
+pub use staging::LOAD_OPTION;

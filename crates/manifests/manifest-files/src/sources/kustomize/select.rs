@@ -6,10 +6,12 @@ use std::sync::Arc;
 
 use super::copy::Inputs;
 use super::file::Kustomization;
+use super::remote::Remote;
 use crate::boundary::{self, Boundary};
 use crate::customization::Customization;
 use crate::files::{FileUse, FileUses};
 use crate::sources::entry::Entry;
+use crate::sources::helm::RemoteChart;
 use crate::sources::{paths, workload};
 use crate::target::{Document, Skipped};
 
@@ -19,13 +21,14 @@ use crate::target::{Document, Skipped};
 pub struct Graph(HashMap<PathBuf, Kustomization>);
 
 /// A kustomization to test.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Overlay {
     /// The normalized path of its directory.
     pub path: PathBuf,
     /// Whether the user named it.
     pub is_named: bool,
-    pub(super) real: PathBuf,
+    /// The canonical path of its directory.
+    pub real: PathBuf,
     pub(super) graph: Arc<Graph>,
 }
 
@@ -47,7 +50,8 @@ pub struct Selection {
 impl Overlay {
     /// Reads the kustomization in a directory, with the settings of Flux or Argo CD.
     pub fn customized(path: &Path, customization: Customization, boundary: &Boundary) -> Self {
-        let graph = Arc::new(Graph::read_with(path, Some(Arc::new(customization)), boundary));
+        let graph =
+            Arc::new(Graph::read_with(path, (!customization.is_empty()).then(|| Arc::new(customization)), boundary));
         Self { path: path.to_owned(), is_named: false, real: boundary::resolve(path), graph }
     }
 
@@ -71,9 +75,24 @@ impl Overlay {
         self.included().into_iter().flat_map(|it| it.inputs.iter().chain([&it.file]))
     }
 
-    /// Returns the kinds of the objects in the resource files.
-    pub fn kinds(&self) -> impl Iterator<Item = &str> {
-        self.included().into_iter().flat_map(|it| &it.objects).map(Document::kind)
+    /// Returns the objects in the resource files. They have only a kind, a name and a namespace.
+    pub fn objects(&self) -> impl Iterator<Item = &Document> {
+        self.included().into_iter().flat_map(|it| &it.objects)
+    }
+
+    /// Returns the canonical paths of the charts that `helmCharts` takes from the repository.
+    pub fn local_charts(&self) -> impl Iterator<Item = &PathBuf> {
+        self.included().into_iter().flat_map(|it| &it.local_charts)
+    }
+
+    /// Returns the charts that `helmCharts` downloads.
+    pub fn remote_charts(&self) -> impl Iterator<Item = &RemoteChart> {
+        self.included().into_iter().flat_map(|it| &it.remote_charts)
+    }
+
+    /// Returns the remote resources.
+    pub fn remotes(&self) -> impl Iterator<Item = Remote> {
+        self.included().into_iter().flat_map(|it| &it.remotes).filter_map(|entry| Remote::parse(entry))
     }
 }
 

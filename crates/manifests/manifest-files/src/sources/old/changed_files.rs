@@ -10,7 +10,7 @@ use crate::boundary::{self, PROJECT_FILE};
 use crate::files::{FileUse, FileUses};
 use crate::sources::request::Request;
 use crate::sources::{appearance, gitops, helm, kustomize, paths};
-use crate::target::{Input, Skipped};
+use crate::target::Skipped;
 
 /// The changed files.
 #[derive(Default)]
@@ -32,7 +32,9 @@ impl Comparison {
         for file in files {
             let old = self.tree.to_old(&file);
             let known = self.new.files.of(&file).or_else(|| self.old.files.of(old.as_ref()?));
-            let generators = || self.new.generators.iter().filter(|(_, directory)| file.starts_with(directory));
+            let generators = || {
+                self.new.records.iter().filter(|(_, it)| it.generator.as_ref().is_some_and(|it| file.starts_with(it)))
+            };
             let usage = match known {
                 Some(FileUse::Read(names)) if self.has_unused_values(&file, &names) => {
                     FileUse::LeftOut("no tested target uses these values; give them in squall.yaml or with --values")
@@ -69,17 +71,18 @@ impl Comparison {
     /// Reports each chart whose `charts/` directory lacks the changes to a `file://` dependency.
     fn add_outdated_subcharts(&self, files: &[PathBuf], changed: &mut ChangedFiles) {
         for chart in &self.charts {
-            for dependency in dependencies::local(chart, &self.tree.boundary) {
-                let touched: Vec<&PathBuf> = files.iter().filter(|file| file.starts_with(&dependency.source)).collect();
-                if touched.is_empty() {
+            for dependency in helm::dependencies::all(chart, &self.tree.boundary) {
+                let Some(source) = &dependency.source else { continue };
+                let touched: Vec<&PathBuf> = files.iter().filter(|file| file.starts_with(source)).collect();
+                if touched.is_empty() || dependency.copies(&self.tree.boundary).is_empty() {
                     continue;
                 }
                 let name = paths::display(chart);
                 let mut usage = FileUse::read_by(&name);
-                if dependency.is_outdated(&self.tree.boundary) {
+                if dependencies::is_outdated(&dependency, &self.tree.boundary) {
                     let reason = format!(
                         "its subcharts lack the changes to {}; run `helm dependency build {}`",
-                        paths::shorten(&dependency.source).display(),
+                        paths::shorten(source).display(),
                         paths::as_shell_argument(&paths::display(&dependency.user))
                     );
                     usage = FileUse::Skipped(reason.clone());
@@ -95,11 +98,17 @@ impl Comparison {
     /// `readers` passes it to Helm.
     fn has_unused_values(&self, file: &Path, readers: &BTreeSet<String>) -> bool {
         readers.iter().all(|name| {
-            let input = self.new.targets.iter().find(|target| target.name == *name).map(|target| &target.input);
-            let Some(Input::Chart(chart)) = input else { return false };
-            chart.release_object.is_none()
-                && file.strip_prefix(paths::absolute(&chart.path)).is_ok_and(helm::is_extra_values)
-                && !chart.options.values.iter().any(|values| boundary::resolve(values) == boundary::resolve(file))
+            self.new.records.get(name).is_some_and(|record| {
+                let inner =
+                    record.found_at.as_ref().filter(|it| helm::is_chart(it)).and_then(|it| file.strip_prefix(it).ok());
+                inner.is_some_and(helm::is_extra_values)
+                    && !record
+                        .request
+                        .helm
+                        .values
+                        .iter()
+                        .any(|values| boundary::resolve(values) == boundary::resolve(file))
+            })
         })
     }
 

@@ -10,12 +10,12 @@ use super::ownership::Consequences;
 use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
 use super::tree::OldTree;
-use super::{lasting_errors, pairs, removals};
-use crate::sources::identity::have_same_objects;
+use super::{lasting_errors, objections, pairs, removals, unknown};
+use crate::files::FileUse;
 use crate::sources::job::Source;
 use crate::sources::request::{Discovery, Request};
 use crate::sources::version::Version;
-use crate::sources::{helm, kustomize, paths, workload};
+use crate::sources::{helm, kustomize, paths, surroundings, workload};
 use crate::target::{OtherVersion, Skipped, Target};
 
 /// The version of the manifests before a change.
@@ -42,22 +42,27 @@ pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Res
     for request in requests.iter_mut().filter(|_| !tree.is_revision()) {
         request.is_new |= matches!(&request.paths[..], [path] if helm::is_chart(path) || helm::is_archive(path));
     }
-    let new = Version::list(&requests, str::to_owned).await?;
+    let new = Version::list(&requests, &str::to_owned).await?;
     let has_chart = new.jobs.iter().any(|job| matches!(job.source, Source::Chart(_)));
     ensure!(has_chart || !tree.is_same_files(), "--from-values and --from-set need a chart, and none was found");
-    let old = Version::list(&old, |name| paths::display(&tree.to_new(Path::new(name)))).await;
+    let old = Version::list(&old, &|name| paths::display(&tree.to_new(Path::new(name)))).await;
     let old = old.map_err(|error| anyhow!(tree.describe(&format!("{error:#}")))).context("reading the old version")?;
     let mut comparison = Comparison::render_both(new, old, tree).await?;
     (comparison.requests, comparison.earlier_requests) = (requests, earlier_requests);
     comparison.account_for_files();
-    Ok(comparison.finish().await)
+    let definitions = surroundings::definitions(&comparison.requests).await?;
+    Ok(comparison.finish(&definitions).await)
 }
 
 impl Comparison {
     /// Keeps only the changed files in the new version's `files` and `skipped`.
     fn account_for_files(&mut self) {
-        self.new.record_targets();
-        self.old.record_targets();
+        for version in [&mut self.new, &mut self.old] {
+            for (name, record) in &version.records {
+                record.files().for_each(|file| version.files.insert(file, FileUse::read_by(name)));
+            }
+            version.record_targets();
+        }
         let changed = self.changed_files();
         let Self { new, tree, .. } = self;
         let is_changed = |skipped: &Skipped| {
@@ -73,13 +78,18 @@ impl Comparison {
         new.files = changed.uses;
     }
 
-    async fn finish(mut self) -> Discovery {
-        self.base.unchanged.retain(|name| !self.new.is_replaced(name));
-        self.old.targets.retain(|target| !self.new.is_replaced(&target.name));
+    async fn finish(mut self, definitions: &Target) -> Discovery {
         self.assign_tools();
+        self.set_unchanged_aside();
         self.base.tolerated.extend(removals::untested(&self.new, &self.old, &self.tree));
         lasting_errors::set_aside(&mut self.new, &mut self.old, &self.tree);
         Consequences::of(&self.old, &self.new, &self.tree).mark(&mut self.old.targets);
+        let lasting = objections::raise(&mut self.new, &mut self.old, &self.twins).await;
+        let old_overlaps: HashSet<String> =
+            surroundings::overlaps(&self.old.targets).into_iter().map(|it| it.what).collect();
+        let is_changed =
+            |it: &Skipped| !old_overlaps.contains(&it.what) || self.tree.has_changed(Path::new(&it.location.file));
+        self.new.skipped.extend(surroundings::overlaps(&self.new.targets).into_iter().filter(is_changed));
         let (new, old) = (&mut self.new, &mut self.old);
         let is_single = |version: &Version| version.targets.len() == 1 && gaps(version).is_empty();
         let is_named_pair = self.tree.export.is_none() && self.base.unchanged.is_empty();
@@ -87,8 +97,12 @@ impl Comparison {
             true => vec![Pair::of(new.targets.remove(0), old.targets.remove(0))],
             false => pairing::pair(new, old, |file| self.tree.to_new(Path::new(file))),
         };
-        pairs::complete(&mut pairs, &self.new, &self.tree).await;
-        for pair in pairs {
+        if self.tree.is_revision() {
+            self.base.tolerated.extend(unknown::unrendered_lines(&pairs, &self.tree.workspace).await);
+        }
+        pairs::complete(&mut pairs, &self.new, definitions, &self.tree).await;
+        for mut pair in pairs {
+            objections::settle(&mut pair, &self.new, &lasting);
             self.add_result(pair);
         }
         self.base.unchanged.sort();
@@ -97,27 +111,37 @@ impl Comparison {
         self.new.finish(Some(self.base), self.tree.workspace)
     }
 
+    /// Records the unchanged jobs that were not rendered, or that cannot be.
+    fn set_unchanged_aside(&mut self) {
+        let broken = self.new.targets.iter().filter(|it| !it.errors.is_empty() && it.all_documents().next().is_none());
+        let failed = broken.map(|target| &target.name).chain(self.new.unrendered.keys());
+        let (new, old): (HashSet<_>, HashSet<_>) =
+            failed.filter_map(|name| Some((name.clone(), self.twins.get(name)?.clone()))).unzip();
+        for (version, names) in [(&mut self.new, &new), (&mut self.old, &old)] {
+            version.targets.retain(|target| !names.contains(&target.name));
+            version.unrendered.retain(|name, _| !names.contains(name));
+        }
+        self.base.unchanged.extend(self.new.jobs.iter().map(|job| job.name.clone()).chain(new));
+    }
+
     /// Records which tool deploys each target. Reports each changed `Application` or Flux `Kustomization` that is not
     /// tested.
     fn assign_tools(&mut self) {
-        self.old.assign_tools(&[]);
+        self.old.assign_tools();
         let old: HashSet<_> = self.old.targets.iter().flat_map(|it| &it.delegated).map(|it| &it.json).collect();
-        let changed =
-            self.new.assign_tools(&self.base.unchanged).into_iter().filter(|sync| !old.contains(&sync.object));
+        let changed = self.new.assign_tools().into_iter().filter(|sync| !old.contains(&sync.object));
         self.new.skipped.extend(changed.map(|sync| sync.skipped));
     }
 
     fn add_result(&mut self, Pair { mut new, previous }: Pair) {
-        let is_requested = self.new.requests.get(&new.name).is_some_and(|request| request.is_new);
-        let is_disowned = |old: &Target| old.documents.iter().any(|document| document.deletion().is_some());
+        for part in new.unknown.iter().filter(|_| !self.twins.contains_key(&new.name)) {
+            let list =
+                if unknown::is_changed(part, &previous) { &mut self.new.skipped } else { &mut self.base.tolerated };
+            list.push(part.skipped.clone());
+        }
         match previous {
-            Previous::Known(old)
-                if !is_disowned(&old)
-                    && have_same_objects(&new, &old)
-                    && !is_requested
-                    && !has_upgrade_effect(&new) =>
-            {
-                self.base.unchanged.extend((!new.documents.is_empty()).then_some(new.name));
+            Previous::Known(old) if !pairs::needs_test(&new, &old, &self.new) => {
+                self.base.unchanged.extend((!new.documents.is_empty() || !new.unknown.is_empty()).then_some(new.name));
                 return;
             }
             Previous::Known(mut old) => {
@@ -134,9 +158,4 @@ impl Comparison {
         }
         self.new.targets.push(new);
     }
-}
-
-/// Whether the upgrade to a chart has an effect that a comparison of the rendered objects would miss.
-fn has_upgrade_effect(new: &Target) -> bool {
-    new.refusal.as_ref().is_some_and(|it| it.is_caused_by_change) || new.documents.iter().any(|it| it.is_install_only)
 }

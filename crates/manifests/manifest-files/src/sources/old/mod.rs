@@ -3,27 +3,28 @@
 //! The modules work in this order:
 //!
 //! 1. `tree` locates the old files. For a git revision, `dependencies` adds the subcharts that git ignores.
-//! 2. `rendering` renders both versions, except where `fingerprint` shows identical input.
+//! 2. `rendering` renders both versions, but of the unchanged targets only those that `interest` selects.
 //! 3. `ownership` finds the objects that Flux or Argo CD would delete although they are still in the manifests.
 //! 4. `pairing` gives each new target its old version, and `pairs` renders the upgrade.
 //! 5. `comparison` keeps the targets that changed.
 //!
-//! `changed_files` records how the test covers each changed file. `running` takes the old version from a cluster
-//! instead.
+//! `changed_files` records how the test covers each changed file. `unknown` accounts for the parts that cannot be
+//! rendered, and `objections` finds the mistakes that only the files show.
 
 mod changed_files;
 mod comparison;
 mod dependencies;
-mod fingerprint;
+mod interest;
 mod lasting_errors;
 mod moves;
+mod objections;
 mod ownership;
 mod pairing;
 mod pairs;
 mod removals;
 mod rendering;
-pub mod running;
 mod tree;
+mod unknown;
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@
 //! old owner may delete the object before the new one has taken it over.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use squall_collections::Order;
@@ -13,11 +13,11 @@ use squall_objects::ObjectId;
 
 use super::pairing::{TargetKey, gap_around, gaps};
 use super::tree::OldTree;
-use crate::boundary;
+use crate::operators;
 use crate::sources::gitops::{self, OwnerKind};
-use crate::sources::version::{Version, input_of};
+use crate::sources::version::Version;
 use crate::sources::workload;
-use crate::target::{Deletion, Disposal, Document, Input, Target};
+use crate::target::{Deletion, Disposal, Document, Target};
 
 /// The kinds whose deletion loses data.
 const DATA_KINDS: [&str; 3] = ["CustomResourceDefinition", "Namespace", "PersistentVolumeClaim"];
@@ -31,8 +31,6 @@ pub struct Consequences {
     disposals: HashMap<Place, Disposal>,
     /// The names of the old targets whose objects may be affected.
     pub targets: HashSet<String>,
-    /// The directories whose objects may be affected, as canonical paths of the new version.
-    pub directories: HashSet<PathBuf>,
 }
 
 struct Owner<'a> {
@@ -74,9 +72,6 @@ impl Consequences {
         let arrivals = arrivals(&before, &successors, &after);
         let remaining: HashSet<ObjectId> = new.targets.iter().flat_map(Target::ids).collect();
         for (owner, successor) in before.iter().zip(&successors).filter_map(|(old, new)| Some((old, &after[(*new)?]))) {
-            if owner.directories != successor.directories {
-                result.directories.extend(owner.directories.iter().cloned());
-            }
             for (id, member) in &owner.members {
                 result.disposals.remove(&member.place());
                 if successor.members.contains_key(id) || !owner.kind.prunes(successor.object.document, member.document)
@@ -106,11 +101,14 @@ impl Consequences {
             }
             if let Some(owner) = by_place.get(&member.place()).map(|index| &before[*index]) {
                 result.targets.extend(owner.targets.iter().copied().cloned());
-                result.directories.extend(owner.directories.iter().cloned());
+
                 let deleted =
                     owner.members.values().filter(|it| owner.kind.cascades(owner.object.document, it.document));
                 pending.extend(deleted.map(|member| (*member, Arc::clone(&deletion))));
-            } else if DATA_KINDS.contains(&member.document.kind()) || workload::is_workload(member.document) {
+            } else if DATA_KINDS.contains(&member.document.kind())
+                || workload::is_workload(member.document)
+                || operators::keeps_data(member.document, &old.settings.operators)
+            {
                 result.disposals.insert(member.place(), Disposal::Deleted(deletion));
             } else {
                 result.disposals.remove(&member.place());
@@ -172,36 +170,16 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     let key = |owner: &Owner<'_>| (owner.object.target.name.clone(), owner.object.document.id(""));
     let indexes: HashMap<Place, usize> = owners.iter().map(key).zip(0..).collect();
     let targets: HashMap<&String, &Target> = version.targets.iter().map(|target| (&target.name, target)).collect();
-    for origin in &version.origins {
+    for origin in &version.owners.origins {
         let Some(index) = indexes.get(&(origin.parent.clone(), origin.owner.clone())) else { continue };
         let (owner, target) = (&mut owners[*index], targets.get(&origin.target).copied());
         owner.targets.push(&origin.target);
-        owner.is_complete &= target.is_some_and(|target| target.errors.is_empty());
+        owner.directories.extend(origin.directory.iter().map(|directory| tree.to_new(directory)));
+        owner.is_complete &= target.is_some_and(|target| target.errors.is_empty() && target.unknown.is_empty());
         owner.members.extend(target.into_iter().flat_map(Member::all).map(|member| (member.id(), member)));
     }
-    let canonical = |path: &Path| boundary::resolve(&tree.to_new(path));
-    let mut inputs: BTreeMap<PathBuf, Vec<Member<'a>>> = BTreeMap::new();
-    for member in version.targets.iter().filter(|_| !owners.is_empty()).flat_map(Member::all) {
-        if let Some(input) = input_of(member.target, member.document) {
-            inputs.entry(canonical(input)).or_default().push(member);
-        }
-    }
-    for synced in gitops::synced_directories(&version.targets, &version.requests) {
-        let index = indexes.get(&(synced.parent.clone(), synced.object.id("")));
-        let Some(index) = index.filter(|_| !version.has_built(&synced)) else { continue };
-        let (owner, directory) = (&mut owners[*index], canonical(&synced.path));
-        for (input, members) in inputs.range(directory.clone()..).take_while(|(it, _)| it.starts_with(&directory)) {
-            let is_applied = |member: &&Member<'_>| match member.target.input {
-                Input::Overlay(_) => *input == directory,
-                _ => !synced.is_overlay && input.parent() == Some(&directory),
-            } || synced.is_recursive;
-            owner.members.extend(members.iter().filter(is_applied).map(|member| (member.id(), *member)));
-        }
-        owner.is_complete &= synced.is_overlay && inputs.contains_key(&directory);
-        owner.directories.push(directory);
-    }
     for owner in &mut owners {
-        owner.is_complete &= !(owner.targets.is_empty() && owner.directories.is_empty());
+        owner.is_complete &= !owner.targets.is_empty();
     }
     owners
 }

@@ -26,6 +26,9 @@ pub struct TargetKey {
 /// The *gaps* of a version: the targets that cannot be read completely, each with the reason.
 pub type Gaps = BTreeMap<TargetKey, String>;
 
+/// Returns whether an object of an old target can be the same as one of a new target, judging by their environments.
+type MayMove<'a> = &'a dyn Fn(&Target, &Target) -> bool;
+
 /// A new target and what it replaces. The new target has no documents if the change removes it.
 pub struct Pair {
     /// The new version.
@@ -58,6 +61,13 @@ impl TargetKey {
     }
 }
 
+impl Previous {
+    /// Returns the old version, if it can be compared with the new one.
+    pub fn known(&mut self) -> Option<&mut Target> {
+        if let Self::Known(old) = self { Some(old) } else { None }
+    }
+}
+
 impl Pair {
     /// Pairs two targets.
     pub fn of(new: Target, old: Target) -> Self {
@@ -80,8 +90,17 @@ pub fn gaps(version: &Version) -> Gaps {
 /// new version.
 pub fn pair(new: &mut Version, old: &mut Version, to_new: impl Fn(&str) -> PathBuf) -> Vec<Pair> {
     let (new_gaps, old_gaps) = (gaps(new), gaps(old));
-    let targets = rejoin(std::mem::take(&mut new.targets), &old.targets, to_new);
-    let partners = find_partners(&targets, &old.targets);
+    let targets = rejoin(std::mem::take(&mut new.targets), &old.targets, &to_new);
+    let [after, before] =
+        [&*new, &*old].map(|it| it.records.values().filter_map(|it| it.environment.clone()).collect::<HashSet<_>>());
+    // An environment that only one version has may have been renamed.
+    let may_move = |from: &Target, to: &Target| {
+        from.environment
+            .as_ref()
+            .zip(to.environment.as_ref())
+            .is_none_or(|(from, to)| from == to || !after.contains(from) || !before.contains(to))
+    };
+    let partners = find_partners(&targets, &old.targets, &may_move);
     let mut remaining: Vec<Option<Target>> = old.targets.drain(..).map(Some).collect();
     let mut pairs = Vec::new();
     for (target, partner) in targets.into_iter().zip(partners) {
@@ -97,26 +116,36 @@ pub fn pair(new: &mut Version, old: &mut Version, to_new: impl Fn(&str) -> PathB
         };
         pairs.push(Pair { new: target, previous });
     }
-    for removed in remaining.into_iter().flatten().filter(|target| gap_around(target, &new_gaps).is_none()) {
+    for mut removed in remaining.into_iter().flatten().filter(|target| gap_around(target, &new_gaps).is_none()) {
+        // Groups of plain manifests can share a file, such as that of their Namespace. It stays if only a group is removed.
+        if removed.is_plain() && removed.owners.is_empty() {
+            let others = Vec::from_iter(pairs.iter_mut().filter_map(|pair: &mut Pair| pair.previous.known()));
+            let files: HashSet<&String> = others.iter().flat_map(|other| other.source_files()).collect();
+            removed.documents.retain(|document| !files.contains(&document.file));
+        }
         pairs.push(Pair::of(without_documents(&removed), Target { errors: Vec::new(), ..removed }));
     }
-    follow_moved_objects(&mut pairs);
+    follow_moved_objects(&mut pairs, &may_move);
     pairs
 }
 
 /// Returns why `target` or one of its parents could not be read. For example, `apps` is the parent of
 /// `apps (HelmRelease web)`.
 pub fn gap_around<'a>(target: &Target, gaps: &'a Gaps) -> Option<&'a String> {
-    let mut key = TargetKey::of(&target.name);
-    while !gaps.contains_key(&key) {
-        key.labels.pop()?;
-    }
-    gaps.get(&key)
+    let names = [&target.name].into_iter().chain(target.owners.iter().rev()).filter(|_| !gaps.is_empty());
+    names.map(|name| TargetKey::of(name)).find_map(|key| gaps.get(&key))
 }
 
 fn without_documents(target: &Target) -> Target {
-    let Target { name, kind, namespace, tool, .. } = target;
-    Target { name: name.clone(), kind: kind.clone(), namespace: namespace.clone(), tool: *tool, ..Target::default() }
+    let Target { name, kind, namespace, tool, environment, .. } = target;
+    Target {
+        environment: environment.clone(),
+        name: name.clone(),
+        kind: kind.clone(),
+        namespace: namespace.clone(),
+        tool: *tool,
+        ..Target::default()
+    }
 }
 
 /// Merges the targets of plain manifests that formed one target in the old version.
@@ -125,7 +154,7 @@ fn without_documents(target: &Target) -> Target {
 /// with a wrong selector. The target then splits. The parts have to be tested together to show the damage.
 fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) -> Vec<Target> {
     let mut owners: HashMap<PathBuf, HashSet<usize>> = HashMap::new();
-    for (index, target) in old.iter().enumerate().filter(|(_, target)| target.is_plain()) {
+    for (index, target) in old.iter().enumerate().filter(|(_, target)| target.is_plain() && target.owners.is_empty()) {
         for document in &target.documents {
             owners.entry(paths::absolute(&to_new(&document.file))).or_default().insert(index);
         }
@@ -136,9 +165,13 @@ fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) ->
     let mut joined: Vec<Target> = Vec::new();
     let mut first_part: HashMap<usize, usize> = HashMap::new();
     for target in new {
+        if !target.is_plain() || !target.owners.is_empty() {
+            joined.push(target);
+            continue;
+        }
         let broken_files = target.errors.iter().map(|error| &error.location.file);
         let origin = target.documents.iter().map(|document| &document.file).chain(broken_files).find_map(only_owner);
-        let origin = origin.filter(|_| target.is_plain());
+
         let first = origin.map(|origin| *first_part.entry(origin).or_insert(joined.len()));
         let Some(first) = first.and_then(|index| joined.get_mut(index)) else {
             joined.push(target);
@@ -157,7 +190,7 @@ fn rejoin(new: Vec<Target>, old: &[Target], to_new: impl Fn(&str) -> PathBuf) ->
 }
 
 /// Returns, for each new target, the index of its old target.
-fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
+fn find_partners(new: &[Target], old: &[Target], may_move: MayMove<'_>) -> Vec<Option<usize>> {
     let mut by_key: HashMap<TargetKey, usize> =
         old.iter().enumerate().map(|(index, target)| (TargetKey::of(&target.name), index)).collect();
     let mut partners: Vec<Option<usize>> = new.iter().map(|it| by_key.remove(&TargetKey::of(&it.name))).collect();
@@ -171,7 +204,8 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
     }
     let mut shared: BTreeMap<(usize, usize), usize> = BTreeMap::new();
     for (index, target) in new.iter().enumerate().filter(|(index, _)| partners[*index].is_none()) {
-        for holder in target.ids().filter_map(|id| holders.get(&id)).flatten() {
+        for holder in target.ids().filter_map(|id| holders.get(&id)).flatten().filter(|it| may_move(&old[**it], target))
+        {
             *shared.entry((index, *holder)).or_default() += 1;
         }
     }
@@ -190,7 +224,7 @@ fn find_partners(new: &[Target], old: &[Target]) -> Vec<Option<usize>> {
     partners
 }
 
-fn follow_moved_objects(pairs: &mut [Pair]) {
+fn follow_moved_objects(pairs: &mut [Pair], may_move: MayMove<'_>) {
     let mut arrivals: HashMap<ObjectId, Vec<usize>> = HashMap::new();
     for (index, pair) in pairs.iter().enumerate() {
         let Previous::Known(old) = &pair.previous else { continue };
@@ -199,7 +233,11 @@ fn follow_moved_objects(pairs: &mut [Pair]) {
             arrivals.entry(id).or_default().push(index);
         }
     }
-    let mut moved: BTreeMap<ObjectId, Document> = BTreeMap::new();
+    if arrivals.is_empty() {
+        return;
+    }
+    let mut moved: BTreeMap<(ObjectId, usize), Document> = BTreeMap::new();
+    let destinations = Vec::from_iter(pairs.iter().map(|pair| without_documents(&pair.new)));
     let workloads_of = |Pair { new, .. }: &Pair| -> HashSet<ObjectId> {
         let workloads = new.documents.iter().filter(|document| workload::is_workload(document));
         workloads.map(|document| document.id(&new.namespace)).collect()
@@ -213,18 +251,16 @@ fn follow_moved_objects(pairs: &mut [Pair]) {
         let after: HashSet<ObjectId> = pair.new.ids().collect();
         for document in std::mem::take(&mut old.documents) {
             let id = document.id(&old.namespace);
-            if !after.contains(&id) && arrivals.get(&id).is_some_and(|targets| targets.iter().any(may_share_cluster)) {
-                moved.insert(id, document);
-            } else {
-                old.documents.push(document);
-            }
+            let targets = arrivals.get(&id).filter(|_| !after.contains(&id)).into_iter().flatten();
+            let targets =
+                Vec::from_iter(targets.filter(|it| may_share_cluster(it) && may_move(old, &destinations[**it])));
+            moved.extend(targets.iter().map(|index| ((id.clone(), **index), document.clone())));
+            old.documents.extend(targets.is_empty().then_some(document));
         }
     }
-    for (id, document) in moved {
-        for index in arrivals.remove(&id).unwrap_or_default() {
-            if let Previous::Known(old) = &mut pairs[index].previous {
-                old.documents.push(document.clone());
-            }
+    for ((_, index), document) in moved {
+        if let Some(old) = pairs[index].previous.known() {
+            old.documents.push(document);
         }
     }
 }

@@ -8,23 +8,43 @@ use std::collections::HashMap;
 use futures_util::FutureExt;
 
 use super::pairing::{Pair, Previous};
-use super::removals;
 use super::tree::OldTree;
+use super::{removals, unknown};
 use crate::sources::helm::Redeploy;
+use crate::sources::identity::have_same_objects;
 use crate::sources::surroundings::Offers;
 use crate::sources::version::Version;
-use crate::sources::{helm, tool};
-use crate::target::Input;
+use crate::sources::{helm, surroundings, tool};
+use crate::target::{Input, Target};
 
 /// Renders the upgrade of each pair, and adds the borrowed objects to both versions.
-pub async fn complete(pairs: &mut [Pair], version: &Version, tree: &OldTree) {
-    let upgrades = pairs.iter_mut().map(|pair| {
-        let is_named = !tree.is_revision() && version.requests.get(&pair.new.name).is_some_and(|it| it.is_new);
+pub async fn complete(pairs: &mut [Pair], version: &Version, definitions: &Target, tree: &OldTree) {
+    let upgrades = pairs.iter_mut().filter(|pair| matches!(pair.new.input, Input::Chart(_))).map(|pair| {
+        let is_named = !tree.is_revision() && version.records.get(&pair.new.name).is_some_and(|it| it.request.is_new);
         render_upgrade(pair, if is_named { Redeploy::Tested } else { Redeploy::Ignored }, tree).boxed()
     });
     tool::run_concurrently(upgrades.collect()).await;
-    pairs.iter_mut().for_each(removals::reject_empty_chart);
-    share(pairs);
+    let unrendered =
+        version.unrendered.keys().filter_map(|name| version.records.get(name)).filter(|it| it.found_at.is_none());
+    let unrendered = Vec::from_iter(unrendered.map(|record| record.environment.clone()));
+    for pair in pairs.iter_mut() {
+        unknown::spare_moved_objects(pair, &unrendered);
+        removals::reject_empty_chart(pair);
+    }
+    let operators = &version.settings.operators;
+    surroundings::add_products(pairs.iter_mut().map(|pair| &mut pair.new).collect(), operators);
+    surroundings::add_products(pairs.iter_mut().filter_map(|pair| pair.previous.known()).collect(), operators);
+    share(pairs, &Offers::to_everyone(definitions), version);
+}
+
+/// Returns whether a target has changed, or has to be tested although its objects are the same.
+pub fn needs_test(new: &Target, old: &Target, version: &Version) -> bool {
+    !have_same_objects(new, old)
+        || !new.objections.is_empty()
+        || old.documents.iter().any(|document| document.deletion().is_some())
+        || version.records.get(&new.name).is_some_and(|record| record.request.is_new)
+        || new.refusal.as_ref().is_some_and(|it| it.is_caused_by_change)
+        || new.documents.iter().any(|it| it.is_install_only)
 }
 
 /// Renders the chart of a new version as an upgrade from the old version.
@@ -59,30 +79,37 @@ async fn render_upgrade(pair: &mut Pair, redeploy: Redeploy, tree: &OldTree) {
 
 /// Adds the borrowed objects to each target. An object that one version needs is added to the other version too, where
 /// available.
-fn share(pairs: &mut [Pair]) {
-    // Objects are borrowed from the targets with the most similar names. A target's name changes when its directory
-    // moves. Use the new name for both versions, so that they borrow from the same targets.
+fn share(pairs: &mut [Pair], definitions: &Offers, version: &Version) {
+    // The names of a target and of its environment change when a directory moves. Use the new names for both versions,
+    // so that they borrow from the same targets.
     for Pair { new, previous } in pairs.iter_mut() {
         if let Previous::Known(old) = previous {
             old.name.clone_from(&new.name);
+            old.environment.clone_from(&new.environment);
         }
     }
-    let new_offers = Offers::of(pairs.iter().map(|pair| &pair.new));
-    let old_offers = Offers::of(pairs.iter().map(|pair| match &pair.previous {
+    let new = Vec::from_iter(pairs.iter().map(|pair| &pair.new));
+    let old = Vec::from_iter(pairs.iter().map(|pair| match &pair.previous {
         Previous::Known(old) => old,
         // If the old version is unknown, use the new one. Otherwise this target's objects would look new to the targets
         // that borrow them.
         Previous::Unreadable(_) | Previous::NotCompared(_) => &pair.new,
     }));
+    let policies = Offers::policy_text(&[new.as_slice(), &old].concat());
+    let [new_offers, old_offers] = [new, old].map(|targets| Offers::of(&targets, policies.as_deref()));
+    let has_same_offers = new_offers.has_same_objects(&old_offers);
     for Pair { new, previous } in pairs.iter_mut().filter(|pair| !pair.new.documents.is_empty()) {
-        let Previous::Known(old) = previous else {
-            new_offers.lend(new, &[]);
+        let Some(old) = previous.known().filter(|old| !old.documents.is_empty()) else {
+            [&new_offers, definitions].iter().for_each(|offers| offers.lend(new, &[]));
             continue;
         };
-        let [after, before] = [&*new, &**old].map(|target| target.documents.clone());
-        new_offers.lend(new, &before);
-        if !before.is_empty() {
-            old_offers.lend(old, &after);
+        if has_same_offers && !needs_test(new, old, version) {
+            continue;
         }
+        new_offers.lend(new, &old.documents);
+        old_offers.lend(old, &new.documents);
+        new_offers.lend(new, &old.documents);
+        definitions.lend(new, &old.documents);
+        definitions.lend(old, &new.documents);
     }
 }

@@ -47,25 +47,39 @@ pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
     let (before, after) = (syncs(old), syncs(new));
     let skip = |change: &str, document: &Document| {
         let location = tree.locate(&document.location(""));
-        let reason = "Squall tests the files in the work tree, not which of them a cluster gets".to_owned();
+        let reason = "Squall tests the objects in the work tree, not from which revision and when a cluster gets them"
+            .to_owned();
         Skipped { what: format!("{change} {}", document.title()), location, reason }
     };
     let reported: BTreeSet<_> = new.skipped.iter().map(|skipped| &skipped.location).collect();
-    for (id, document) in after.iter().filter(|(_, document)| !reported.contains(&document.location(""))) {
+    for (id, document) in
+        after.iter().filter(|(_, document)| reported.is_empty() || !reported.contains(&document.location("")))
+    {
         all.extend(match before.get(id) {
             Some(old) => (old.json != document.json).then(|| skip("the change to", document)),
-            None => Some(skip("the addition of", document)),
+            None => is_unresolved(new, document).then(|| skip("the addition of", document)),
         });
     }
-    all.extend(before.iter().filter(|(id, _)| !after.contains_key(id)).map(|(_, it)| skip("the removal of", it)));
+    all.extend(
+        before
+            .iter()
+            .filter(|(id, it)| !after.contains_key(id) && is_unresolved(old, it))
+            .map(|(_, it)| skip("the removal of", it)),
+    );
     all
+}
+
+/// Returns whether Squall cannot compute the objects that a sync object deploys.
+fn is_unresolved(version: &Version, sync: &Document) -> bool {
+    let id = sync.id("");
+    version.records.values().any(|record| record.unresolved.contains(&id))
 }
 
 /// Returns the sync objects of a version, by target and object ID.
 fn syncs(version: &Version) -> HashMap<(TargetKey, ObjectId), &Document> {
     let all = version.targets.iter().flat_map(|target| target.delegated.iter().map(move |it| (target, it)));
     let is_release =
-        |target: &str, document: &Document| version.requests.contains_key(&gitops::release_name(target, document));
+        |target: &str, document: &Document| version.records.contains_key(&gitops::release_name(target, document));
     let syncs = all.filter(|(target, document)| gitops::is_sync(document) && !is_release(&target.name, document));
     syncs.map(|(target, it)| ((TargetKey::of(&target.name), it.id(&target.namespace)), it)).collect()
 }

@@ -1,9 +1,9 @@
 //! Tests of the comparison of two versions. None of them runs Helm or kustomize.
 
-use super::running::{self, Listings};
 use super::{OldTree, OldVersion, compare};
 use crate::deploy_tool::DeployTool;
 use crate::sources::Discovery;
+use crate::sources::running::{self, Listings};
 use crate::sources::tests::{Tree, deployment, object, service, target};
 use crate::target::{OtherVersion, Target, TargetKind};
 
@@ -110,14 +110,13 @@ async fn running_version_has_the_dropped_objects_of_the_same_owner() {
         let kind = TargetKind::Chart { release: "shop".to_owned() };
         let mut found =
             Discovery { targets: vec![Target { tool, kind, ..target("shop", &manifests) }], ..Discovery::default() };
-        assert!(running::attach(&mut found, &Listings::new()).await.is_err());
-        let mut listings = Listings::new();
+        assert!(running::attach(&mut found, &Listings::default(), &[]).await.is_err());
+        let mut listings = Listings::default();
         for collection in running::collections(&found.targets) {
-            assert_ne!(collection.kind, "Secret");
             let objects = live.documents.iter().filter(|it| it.kind() == collection.kind).map(|it| it.json.clone());
-            listings.insert(collection.clone(), objects.collect());
+            listings.objects.insert(collection.clone(), objects.collect());
         }
-        running::attach(&mut found, &listings).await.unwrap();
+        running::attach(&mut found, &listings, &[]).await.unwrap();
         assert_eq!(describe(&found.targets[0]), expected);
     }
 }
@@ -130,7 +129,8 @@ async fn target_that_was_last_applied_is_unchanged() {
     live["metadata"]["annotations"]["kubectl.kubernetes.io/last-applied-configuration"] = live.to_string().into();
     live["spec"]["replicas"] = 7.into();
     let collection = running::collections(&found.targets).into_iter().find(|it| it.kind == "Deployment").unwrap();
-    running::attach(&mut found, &[(collection, vec![live])].into()).await.unwrap();
+    let listings = Listings { objects: [(collection, vec![live])].into(), ..Listings::default() };
+    running::attach(&mut found, &listings, &[]).await.unwrap();
     assert_eq!(found.base.unwrap().unchanged, ["shop"]);
 }
 

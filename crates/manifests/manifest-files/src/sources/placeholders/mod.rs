@@ -5,11 +5,11 @@
 mod field;
 mod fill;
 mod invent;
-mod sops;
+pub mod sops;
 mod substitute;
 mod syntax;
 
 pub use field::has_template_directive;
 pub use fill::{Assumed, fill};
-pub use substitute::substitute;
+pub use substitute::{required_variables, substitute};
 pub use syntax::parse_with_placeholders;

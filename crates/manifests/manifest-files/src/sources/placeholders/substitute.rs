@@ -27,3 +27,9 @@ pub fn substitute(text: &str, variables: &BTreeMap<String, String>, max_bytes: u
     }
     Some(result + &text[position..].replace("$${", "${"))
 }
+
+/// Returns the names of the variables that a text uses without a default.
+pub fn required_variables(text: &str) -> impl Iterator<Item = &str> {
+    let is_bare = |it: &Placeholder<'_>| it.has_braces && it.range.len() == "${}".len() + it.name.len();
+    syntax::find(text).into_iter().filter(is_bare).map(|it| it.name)
+}

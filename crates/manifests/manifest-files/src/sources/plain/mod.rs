@@ -7,4 +7,4 @@ mod links;
 mod targets;
 mod unit;
 
-pub use targets::{Manifests, read};
+pub use targets::{Manifests, read, read_together};

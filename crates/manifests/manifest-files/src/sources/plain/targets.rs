@@ -8,6 +8,7 @@ use super::file::{self, Content};
 use super::group::{self, Group};
 use super::unit::{self, Unit};
 use crate::files::{FileUse, FileUses};
+use crate::sources::entry::Entry;
 use crate::sources::paths;
 use crate::sources::placeholders::Assumed;
 use crate::sources::request::Request;
@@ -63,6 +64,20 @@ pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
         }
     }
     Ok(manifests)
+}
+
+/// Reads files that a deploy tool applies together. The search for manifests has reported those that cannot be tested.
+pub fn read_together(files: Vec<PathBuf>, request: &Request) -> Target {
+    let mut target = Target { namespace: request.default_namespace().to_owned(), ..Target::default() };
+    let mut assumed = Assumed::default();
+    for path in files {
+        if let Content::Manifests(file) = file::read(&Entry { real: path.clone(), path, is_named: false }, request) {
+            target.documents.extend(file.documents);
+            target.errors.extend(file.errors);
+            assumed.extend(&file.assumed);
+        }
+    }
+    Target { assumptions: assumed.describe(), ..target }
 }
 
 fn target(group: &Group, units: &[Unit], request: &Request) -> Target {

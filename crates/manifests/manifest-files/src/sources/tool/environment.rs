@@ -27,6 +27,9 @@ const LOGINS: &str = "ALL_PROXY,HTTPS_PROXY,HTTP_PROXY,NO_PROXY,all_proxy,https_
 /// A proxy that cannot be reached, because nothing can listen on port 0.
 const UNREACHABLE_PROXY: &str = "http://127.0.0.1:0";
 
+/// The commands that build a kustomization. They are tried in order.
+pub const KUSTOMIZE_COMMANDS: [(Tool, &str); 2] = [(Tool::Kustomize, "build"), (Tool::Kubectl, "kustomize")];
+
 /// A program that Squall runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tool {

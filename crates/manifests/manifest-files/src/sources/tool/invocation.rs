@@ -34,6 +34,7 @@ pub struct Invocation {
     pub arguments: Vec<OsString>,
     variables: Vec<(String, OsString)>,
     directory: Option<PathBuf>,
+    is_download: bool,
 }
 
 /// The result of running a tool.
@@ -56,7 +57,12 @@ pub fn run_concurrently<'a, T: Send + 'a>(jobs: Vec<BoxFuture<'a, T>>) -> BoxFut
 impl Invocation {
     /// Creates an invocation without arguments.
     pub const fn new(tool: Tool, network: Network) -> Self {
-        Self { tool, network, arguments: Vec::new(), variables: Vec::new(), directory: None }
+        Self { tool, network, arguments: Vec::new(), variables: Vec::new(), directory: None, is_download: false }
+    }
+
+    /// Creates an invocation that downloads something. On Linux, the kernel limits the size of its files and its memory.
+    pub fn download(tool: Tool) -> Self {
+        Self { is_download: true, ..Self::new(tool, Network::Allowed) }
     }
 
     /// Adds an argument.
@@ -132,6 +138,9 @@ impl Invocation {
             Network::Allowed => command.spawn()?,
             Network::Denied => offline::spawn(&mut command)?,
         };
+        if self.is_download {
+            limit_download(&child)?;
+        }
         Ok((child, group))
     }
 }
@@ -145,4 +154,30 @@ async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {
         return Err(io::Error::other(format!("it is larger than {} MiB", MAX_OUTPUT_BYTES >> 20)));
     }
     Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(target_os = "linux")]
+fn limit_download(child: &Child) -> io::Result<()> {
+    use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+    /// Helm and kustomize keep a whole response in memory, and Helm needs much more to parse a large index.
+    const MAX_MEMORY_BYTES: u64 = 3 << 30;
+
+    let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) else { return Ok(()) };
+    for (resource, bytes) in
+        [(Resource::Fsize, crate::downloads::MAX_DOWNLOAD_BYTES), (Resource::Data, MAX_MEMORY_BYTES)]
+    {
+        let inherited = getrlimit(resource);
+        let current = Some(inherited.current.map_or(bytes, |limit| limit.min(bytes)));
+        match prlimit(Some(pid), resource, Rlimit { current, ..inherited }) {
+            // A launcher that is setuid, such as that of a snap, cannot be limited.
+            Ok(_) | Err(rustix::io::Errno::PERM) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(())
+}
+
+#[cfg(not(target_os = "linux"))]
+fn limit_download(_: &Child) -> io::Result<()> {
+    Ok(())
 }

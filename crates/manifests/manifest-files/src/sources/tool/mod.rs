@@ -8,5 +8,5 @@ mod invocation;
 mod offline;
 mod process_group;
 
-pub use environment::{Network, Tool};
+pub use environment::{KUSTOMIZE_COMMANDS, Network, Tool};
 pub use invocation::{Invocation, Outcome, run_concurrently};

@@ -2,6 +2,7 @@
 
 mod declaration;
 
+mod claims;
 mod suspects;
 
 use squall_api::metav1::v1::ObjectMeta;
@@ -22,6 +23,7 @@ use crate::upgrade::release::Item;
 pub const DETECTORS: &[Detector] = &[
     Detector::Upgrade(refusal),
     Detector::Upgrade(stages),
+    Detector::Upgrade(claims::pending),
     Detector::Upgrade(suspects::hooks),
     Detector::Upgrade(suspects::leftovers),
 ];

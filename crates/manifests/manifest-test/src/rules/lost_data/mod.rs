@@ -47,8 +47,12 @@ const MAX_LISTED: usize = 5;
 /// Reports the deletion of claims, Namespaces and CRDs. All CRDs share one finding.
 fn deleted(case: &UpgradeCase<'_>) -> Vec<Finding> {
     let transition = case.transition;
-    let own =
-        || transition.old.items().filter(|old| old.document.lender.is_none() && owner_change(case, old).is_none());
+    let own = || {
+        transition
+            .old
+            .items()
+            .filter(|old| (old.lender.is_none() || old.creator().is_some()) && owner_change(case, old).is_none())
+    };
     let removed = |kind: &'static str| own().filter(move |old| old.key.is(kind) && transition.removes(old));
     let mut findings = Vec::new();
     for claim in removed(CLAIM) {

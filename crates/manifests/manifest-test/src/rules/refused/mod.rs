@@ -6,6 +6,7 @@ use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::problems;
 use crate::rules::upgrade_case::UpgradeCase;
+use crate::upgrade::policies;
 use squall_manifest_model::{Model, ProblemKind, ROLLOUT_HASH_LABEL};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -19,8 +20,12 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] =
-    &[Detector::Target(rejected_objects), Detector::Workload(services), Detector::Upgrade(in_next_version)];
+pub const DETECTORS: &[Detector] = &[
+    Detector::Target(rejected_objects),
+    Detector::Workload(services),
+    Detector::Upgrade(in_next_version),
+    Detector::Upgrade(denied),
+];
 
 /// Reports an invalid Service in the strategy of an Argo Rollout. The Service is either missing or does not select the
 /// Rollout's pods.
@@ -55,6 +60,12 @@ fn in_next_version(case: &UpgradeCase<'_>) -> Vec<Finding> {
     findings
         .map(|it| Finding { message: format!("in an upgrade, {}", it.message), checks: vec![case.check], ..it })
         .collect()
+}
+
+/// Reports the changed objects that an admission policy denies.
+fn denied(case: &UpgradeCase<'_>) -> Vec<Finding> {
+    let denials = policies::denials(case.transition).into_iter();
+    denials.map(|(item, message)| case.finding(RULE, item, "", None, message.clone()).caused_by(message)).collect()
 }
 
 /// Reports the files that cannot be read, the objects that a cluster rejects, and the fields that it ignores.

@@ -85,7 +85,7 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
     let transition = case.transition;
     let is_required = !need.is_optional && !need.object.is("PersistentVolumeClaim");
     let old = transition.old.get(&need.object).filter(|_| is_required)?;
-    let finding = if transition.removes(old) && !transition.new.generates_secret(&old.key) {
+    let finding = if transition.removes(old) && !transition.new.model.may_generate_secret(&old.key) {
         let message = format!("{} it, but {consequence}", case.deletes(old));
         case.if_deleted(old, case.finding(RULE, old, "/metadata/name", workload, message))
     } else {
@@ -93,7 +93,8 @@ fn removal(case: &UpgradeCase<'_>, need: &Need, workload: Option<usize>, consequ
         // If the old Secret was read from a cluster, its keys are unknown. Assume that it had the key, because the old
         // pods could not run otherwise.
         let had_key = old.data().contains_key(key) || (old.data().is_empty() && !new.data().is_empty());
-        if !had_key || new.data().contains_key(key) {
+        let has_unknown_keys = new.lender.is_some() && new.data().is_empty();
+        if !had_key || has_unknown_keys || new.data().contains_key(key) {
             return None;
         }
         let message = format!("the key `{key}` is removed, but {consequence}");

@@ -40,16 +40,23 @@ fn stuck(case: &Case<'_>) -> Option<Finding> {
     Some(with_diagnosis(case, Finding { assumption, ..finding }, obstacle).advice_if(is_for_lack_of_nodes))
 }
 
-/// Reports an upgrade or a rollback that does not finish, although an ordinary rollout does.
+/// Reports an upgrade or a rollback that does not finish, although an ordinary rollout does. A quota in the
+/// cluster stops this very deploy, so it is reported even if it stops any other rollout too.
 fn stuck_transition(case: &UpgradeCase<'_>, index: usize, old: &Workload, new: &Workload) -> Option<Finding> {
     let obstacle = case.observation(index)?.stall.as_ref()?;
     let rollout = case.behaviors[index].observations.get(&Check::Rollout);
-    if (obstacle.blocker.is_none() && !new.runs_images) || rollout.is_some_and(|rollout| rollout.stall.is_some()) {
+    let release = &case.transition.new;
+    let mut quotas = release.model.objects_of("ResourceQuota").filter(|it| it.namespace == new.object.namespace);
+    let is_over_live_quota = obstacle.blocker == Some(Blocker::PodsRejected)
+        && quotas.any(|quota| release.item(quota.document).is_from_cluster());
+    let is_ordinary = rollout.is_some_and(|rollout| rollout.stall.is_some()) && !is_over_live_quota;
+    if (obstacle.blocker.is_none() && !new.runs_images) || is_ordinary {
         return None;
     }
     let message = format!("the {} is stuck: {}", case.check, obstacle.state);
     let mut finding = transition_findings::failure(case, RULE, index, old, message);
     finding.details.extend(obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines()).map(str::to_owned));
     finding.details.extend(quote_log(&obstacle.log));
+    finding.is_recurring |= is_over_live_quota;
     Some(finding.advice_if(obstacle.blocker == Some(Blocker::Unschedulable) && !new.placement.is_conclusive))
 }

@@ -1,48 +1,29 @@
-//! Takes the old version of each [target](crate::target) from the objects of a cluster. The caller reads the cluster.
+//! Takes the old version of each [target](crate::target) from the objects of a cluster.
 //!
-//! Helm keeps its record of a release in a Secret, but Squall never requests Secrets. To find the objects that the new
+//! Helm keeps its record of a release in a Secret, but Squall never requests its values. To find the objects that the new
 //! version drops, Squall uses the ownership labels and annotations that the deploy tool sets.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use anyhow::ensure;
 use serde_json::Value;
 use squall_objects::ObjectId;
 
+use super::collections::{Collection, Listings};
+use super::{obstacles, quotas};
 use crate::base::Base;
 use crate::deploy_tool::{DeployTool, Program};
+use crate::operators::Operator;
 use crate::sources::helm;
 use crate::sources::request::Discovery;
+use crate::sources::surroundings::{self, Offers};
 use crate::sources::workload::items;
 use crate::target::{Document, Input, OtherVersion, Target, TargetKind};
 
-/// The kinds that are read from the cluster even if the manifests have no such objects, grouped by API version.
-const USUAL_KINDS: [(&str, &[&str]); 8] = [
-    ("v1", &["ConfigMap", "PersistentVolumeClaim", "Service", "ServiceAccount"]),
-    ("apps/v1", &["DaemonSet", "Deployment", "StatefulSet"]),
-    ("argoproj.io/v1alpha1", &["Rollout"]),
-    ("autoscaling/v2", &["HorizontalPodAutoscaler"]),
-    ("batch/v1", &["CronJob", "Job"]),
-    ("gateway.networking.k8s.io/v1", &["HTTPRoute"]),
-    ("networking.k8s.io/v1", &["Ingress", "NetworkPolicy"]),
-    ("policy/v1", &["PodDisruptionBudget"]),
-];
+/// The kinds whose live objects are no old version: Squall knows too little of a Secret, and a server rewrites a CRD.
+const UNCOMPARED_KINDS: [&str; 2] = ["CustomResourceDefinition", "Secret"];
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
-
-/// The objects of one kind in one namespace.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Collection {
-    /// The API version.
-    pub api_version: String,
-    /// The kind.
-    pub kind: String,
-    /// The namespace. It has no meaning for a cluster-scoped kind.
-    pub namespace: String,
-}
-
-/// The objects of each readable collection.
-pub type Listings = BTreeMap<Collection, Vec<Value>>;
 
 /// What deployed an object.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -53,50 +34,13 @@ enum Owner {
     ApplySet(String),
 }
 
-impl Collection {
-    fn of(document: &Document, target: &Target) -> Self {
-        Self::new(document.text("/apiVersion"), document.kind(), document.namespace_or(&target.namespace))
-    }
-
-    fn new(api_version: &str, kind: &str, namespace: &str) -> Self {
-        Self { api_version: api_version.to_owned(), kind: kind.to_owned(), namespace: namespace.to_owned() }
-    }
-
-    /// Returns whether these objects must be readable to compare the manifests with the cluster.
-    #[must_use]
-    pub fn is_essential(&self) -> bool {
-        self.api_version == "apps/v1" || self.kind == "Service"
-    }
-}
-
-/// Returns the collections to read from the cluster. Secrets are never included.
-#[must_use]
-pub fn collections(targets: &[Target]) -> BTreeSet<Collection> {
-    let mut all = BTreeSet::new();
-    let mut namespaces = BTreeSet::new();
-    for target in targets {
-        all.extend(target.documents.iter().map(|document| Collection::of(document, target)));
-        let workloads = target.documents.iter().filter(|document| document.json["spec"].get("template").is_some());
-        namespaces.extend(workloads.map(|document| document.namespace_or(&target.namespace)));
-    }
-    for namespace in namespaces {
-        for (api_version, kinds) in USUAL_KINDS {
-            all.extend(kinds.iter().map(|kind| Collection::new(api_version, kind, namespace)));
-        }
-    }
-    // The namespace becomes a part of a URL, where a character such as `/` could select another resource.
-    let is_name = |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
-    all.retain(|it| is_name(&it.namespace) && !["Secret", "CustomResourceDefinition"].contains(&it.kind.as_str()));
-    all
-}
-
 /// Gives each target its running version, and leaves out the targets that are known to be unchanged.
 ///
 /// # Errors
 /// Fails if the cluster has none of the targets' objects. The namespace or the release name is then probably wrong.
-pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Result<()> {
+pub async fn attach(found: &mut Discovery, listings: &Listings, operators: &[Operator]) -> anyhow::Result<()> {
     let mut live = BTreeMap::new();
-    for (collection, objects) in listings {
+    for (collection, objects) in &listings.objects {
         for object in objects {
             let document = Document { json: object.clone(), ..Document::default() };
             live.insert(document.id(&collection.namespace), document);
@@ -108,7 +52,8 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
         let mut documents: Vec<Document> = select(target, &live, &mut claimed).into_iter().map(as_applied).collect();
         if !documents.is_empty() {
             is_any_running = true;
-            let unread = target.documents.iter().filter(|it| !listings.contains_key(&Collection::of(it, target)));
+            let is_read = |it: &Document| is_compared(it) && listings.objects.contains_key(&Collection::of(it, target));
+            let unread = target.documents.iter().filter(|it| !is_read(it) && it.creator().is_none());
             documents.extend(unread.map(without_secret_data));
             let note = "Secrets are not read from the cluster, so changes to them are not tested";
             target.assumptions.push(note.to_owned());
@@ -116,14 +61,41 @@ pub async fn attach(found: &mut Discovery, listings: &Listings) -> anyhow::Resul
         let lenders: BTreeMap<ObjectId, DeployTool> =
             target.ids().zip(&target.documents).filter_map(|(id, it)| Some((id, it.lender?))).collect();
         documents.iter_mut().for_each(|it| it.lender = lenders.get(&it.id(&target.namespace)).copied());
-        let mut running = Target { documents, assumptions: Vec::new(), input: Input::Files, ..target.clone() };
+        let mut running = Target {
+            documents,
+            assumptions: Vec::new(),
+            objections: Vec::new(),
+            input: Input::Files,
+            ..target.clone()
+        };
         helm::stabilize(target, &mut running).await?;
+        surroundings::add_products(vec![&mut running], operators);
         target.other_version = Some(OtherVersion::Running(Arc::new(running)));
     }
     ensure!(is_any_running, "it has none of the objects of the manifests; check --context, --namespace and --release");
     let unchanged = found.targets.extract_if(.., |target| is_applied(target)).map(|target| target.name).collect();
-    found.base = Some(Base { name: "the cluster".to_owned(), unchanged, is_cluster: true, ..Base::default() });
+    let others =
+        live.iter().filter(|(id, _)| !claimed.contains(id) && !id.is("Pod")).map(|(_, object)| as_live(object));
+    let offers = Offers::to_everyone(&Target { documents: others.collect(), ..Target::default() });
+    let mut tolerated = Vec::new();
+    for target in &mut found.targets {
+        let Some(OtherVersion::Running(running)) = target.other_version.take() else { continue };
+        let mut running = Arc::unwrap_or_clone(running);
+        offers.lend(target, &running.documents);
+        if !running.documents.is_empty() {
+            offers.lend(&mut running, &target.documents);
+        }
+        tolerated.extend(quotas::subtract_others(target, &mut running, &live, listings));
+        target.objections.extend(obstacles::find(target, &running, &live, listings));
+        target.other_version = Some(OtherVersion::Running(Arc::new(running)));
+    }
+    found.base =
+        Some(Base { name: "the cluster".to_owned(), unchanged, tolerated, is_cluster: true, ..Base::default() });
     Ok(())
+}
+
+fn is_compared(document: &Document) -> bool {
+    document.stand_in.is_none() && !UNCOMPARED_KINDS.contains(&document.kind())
 }
 
 /// Returns whether a target is exactly what was last applied to the cluster.
@@ -151,7 +123,12 @@ fn select<'a>(
     claimed: &mut HashSet<ObjectId>,
 ) -> Vec<&'a Document> {
     let mut seen = HashSet::new();
-    let ids = target.ids().filter(|id| seen.insert(id.clone()));
+    let ids = target
+        .documents
+        .iter()
+        .filter(|it| is_compared(it))
+        .map(|it| it.id(&target.namespace))
+        .filter(|id| seen.insert(id.clone()));
     let mut selected: Vec<&Document> = ids.filter_map(|id| live.get(&id)).collect();
     let application = match &target.input {
         Input::Chart(chart) => chart.release_object.as_ref().map(|it| Owner::Application(it.name().to_owned())),
@@ -172,7 +149,7 @@ fn select<'a>(
     for (id, object) in live {
         let is_generated = !items(&object.json, "/metadata/ownerReferences").is_empty();
         let is_owned = owner(object, target.tool).is_some_and(|owner| owners.contains(&owner));
-        if is_owned && !is_generated && claimed.insert(id.clone()) {
+        if is_owned && !is_generated && is_compared(object) && claimed.insert(id.clone()) {
             selected.push(object);
         }
     }
@@ -218,7 +195,12 @@ fn as_applied(object: &Document) -> Document {
                 .iter()
                 .all(|it| applied.pointer(it) == object.json.pointer(it))
     });
-    let mut json = applied.unwrap_or_else(|| object.json.clone());
+    applied.map_or_else(|| as_live(object), |json| as_live(&Document { json, ..Document::default() }))
+}
+
+/// Returns an object without its status and its records of earlier writes.
+fn as_live(object: &Document) -> Document {
+    let mut json = object.json.clone();
     for (parent, field) in [("", "status"), ("/metadata", "managedFields"), ("/metadata/annotations", LAST_APPLIED)] {
         if let Some(fields) = json.pointer_mut(parent).and_then(Value::as_object_mut) {
             fields.remove(field);

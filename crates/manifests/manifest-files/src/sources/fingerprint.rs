@@ -1,18 +1,21 @@
 //! Hashes all inputs of a rendering *job*, such as a chart with its values. If the hash is the same in the old and the
 //! new version, the job need not be rendered.
 
+use std::cell::LazyCell;
 use std::collections::HashMap;
 use std::fmt::Debug;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
+use regex::bytes::Regex;
 use ring::digest::{Context, SHA256};
 
+use super::contents::Contents;
+use super::gitops::{self, ChartSource, Content, Release, Values};
+use super::job::{Job, Source};
+use super::{helm, kustomize};
 use crate::boundary::{self, Boundary};
-use crate::sources::contents::Contents;
-use crate::sources::gitops::{self, ChartSource, Release, Values};
-use crate::sources::job::{Job, Source};
-use crate::sources::{kustomize, surroundings, workload};
-use crate::target::{Document, HelmOptions};
+use crate::target::{Document, HelmOptions, Target};
 
 /// A summary of the input of a rendering job.
 #[derive(Debug, Clone, Default)]
@@ -20,11 +23,9 @@ pub struct Fingerprint {
     /// The hash of the input. It does not depend on where the files are.
     pub hash: Vec<u8>,
     /// The canonical paths of the input files.
-    pub files: Vec<PathBuf>,
-    /// Whether the input may define Flux or Argo CD objects, which affect other [targets](crate::target).
-    pub affects_others: bool,
-    /// Whether the input may define an object, such as a NetworkPolicy, that affects the workloads of other targets.
-    pub may_offer: bool,
+    pub files: Vec<Arc<[PathBuf]>>,
+    /// The contents of the files, and the values of the job's owner.
+    texts: Vec<Arc<[u8]>>,
 }
 
 /// Computes fingerprints. A file or a chart that many jobs share is read once.
@@ -38,7 +39,7 @@ impl Fingerprints {
         let mut print = Fingerprint::default();
         print.add_setting(&(&request.namespace, &request.variables, &request.helm.api_versions, request.tool));
         job.supplement.iter().for_each(|supplement| print.add_documents(&supplement.documents));
-        let paths = match &job.source {
+        let mut paths: Vec<PathBuf> = match &job.source {
             Source::Chart(chart) => {
                 print.add_setting(&HelmOptions { values: Vec::new(), ..request.helm.clone() });
                 [chart.path.clone()].into_iter().chain(request.helm.values_files()).collect()
@@ -48,41 +49,70 @@ impl Fingerprints {
             Source::Build(build) => {
                 let synced = &build.synced;
                 print.add_setting(&(&synced.customization, &synced.namespace));
-                let mut paths = print.add_overlay(build.overlay.as_ref().ok()?, &request.boundary);
+                print.add_setting(&synced.object.has("/spec/decryption"));
+                print.texts.push(format!("{:?}", synced.customization).into_bytes().into());
+                let mut paths = match &build.content {
+                    Content::Overlay(overlay) => print.add_overlay(overlay, &request.boundary),
+                    Content::Files(files) => files.clone(),
+                    Content::Unreadable(_) => return None,
+                };
                 // The kustomization file may not exist, because Flux generates it if it is missing.
                 paths.retain(|path| path.exists());
                 [paths, synced.files.clone()].concat()
             }
             Source::Generator(_) => return None,
+            Source::Refused(error) => {
+                print.add_setting(&error.message);
+                Vec::new()
+            }
         };
+        let unbuilt =
+            job.dependencies().into_iter().filter(|it| it.source.is_some() && it.copies(&request.boundary).is_empty());
+        paths.extend(unbuilt.filter_map(|dependency| dependency.source));
         for path in paths {
             let files = self.0.entry(path).or_insert_with_key(|path| Fingerprint::of_files(path, &request.boundary));
             let files = files.as_ref()?;
             print.add(&files.hash);
             print.files.extend(files.files.iter().cloned());
-            print.affects_others |= files.affects_others;
-            print.may_offer |= files.may_offer;
+            print.texts.extend(files.texts.iter().cloned());
         }
         Some(print)
     }
 }
 
 impl Fingerprint {
+    /// Returns whether a pattern occurs in the input. This tells what a job may render, without running it.
+    pub fn mentions(&self, pattern: &Regex) -> bool {
+        self.texts.iter().any(|text| pattern.is_match(text))
+    }
+
+    /// Returns the fingerprint of an `ApplicationSet` that has read `files`, with its result.
+    pub fn of_expansion(set: &Document, files: &[PathBuf], result: Option<&Target>, boundary: &Boundary) -> Self {
+        let mut print = Self::default();
+        print.add_setting(&(&set.json, result.map(|it| it.objections.len())));
+        print.add_documents(result.map_or(&[], |target| &target.documents));
+        files.iter().for_each(|file| print.add(boundary.text(file).unwrap_or_default().as_bytes()));
+        print
+    }
+
     fn of_files(path: &Path, boundary: &Boundary) -> Option<Self> {
         let contents = Contents::read_permitted(path, boundary).ok()?;
-        let affects_others = gitops::MARKERS.iter().any(|marker| contents.mentions(marker));
-        let defines = |kind: &&str| contents.mentions(&format!("\nkind: {kind}"));
-        // The workloads of a chart may also come from its subcharts.
-        let is_app = contents.mentions("containers") || contents.files.keys().any(|file| file.starts_with("charts"));
-        let may_offer = path.is_dir() && (!is_app || surroundings::CLUSTER_KINDS.iter().any(defines));
-        let mut print = Self { affects_others, may_offer, ..Self::default() };
+        let (mut print, mut files, mut text) = (Self::default(), Vec::new(), Vec::new());
+        let reads_files = LazyCell::new(|| contents.mentions(".Files"));
         print.add_setting(&contents.refused);
         for (relative, bytes) in contents.files.iter().filter(|(file, _)| !gitops::is_override_file(file)) {
-            print.add_setting(relative);
-            print.add(bytes);
-            print.files.push(boundary::resolve(&path.iter().chain(relative).collect::<PathBuf>()));
+            files.push(boundary::resolve(&path.iter().chain(relative).collect::<PathBuf>()));
+            // Helm reads such a file only if it is passed, or through `.Files`.
+            if !helm::is_extra_values(relative) || *reads_files {
+                print.add_setting(relative);
+                print.add(bytes);
+            }
+            if relative.extension().is_none_or(|it| it != "md") {
+                text.extend_from_slice(bytes);
+                text.push(b'\n');
+            }
         }
-        Some(print)
+        Some(Self { files: vec![files.into()], texts: vec![text.into()], ..print })
     }
 
     /// Hashes the relative paths of a kustomization's input files. Returns the files' full paths.
@@ -92,9 +122,7 @@ impl Fingerprint {
         let mut directories = inputs.files.first().into_iter().flat_map(|first| first.ancestors().skip(1));
         let common = directories.find(|directory| paths().all(|path| path.starts_with(directory)));
         paths().for_each(|path| self.add_setting(&path.strip_prefix(common.unwrap_or(path)).ok()));
-        let is_shared = |kind| surroundings::is_namespace_wide(kind) || surroundings::CLUSTER_KINDS.contains(&kind);
-        self.may_offer = overlay.kinds().any(is_shared) || !overlay.kinds().any(workload::is_workload_kind);
-        inputs.files.into_iter().collect()
+        inputs.files.into_iter().chain(overlay.local_charts().cloned()).collect()
     }
 
     /// Hashes the settings of a `HelmRelease` or an `Application`, and returns the paths that it reads.
@@ -108,10 +136,21 @@ impl Fingerprint {
             ChartSource::Local(path) => paths.push(path.as_path()),
             ChartSource::Remote(chart) => self.add_setting(chart),
         }
+        self.texts.push(
+            [installation.options.set.as_slice(), &installation.options.set_string]
+                .concat()
+                .join("\n")
+                .into_bytes()
+                .into(),
+        );
         for values in &installation.values {
             match values {
                 Values::File(path) => paths.push(path),
-                Values::Packaged { .. } | Values::Inline(_) => self.add_setting(values),
+                Values::Packaged { .. } => self.add_setting(values),
+                Values::Inline(text) => {
+                    self.add(text.as_bytes());
+                    self.texts.push(text.as_bytes().into());
+                }
             }
         }
         paths

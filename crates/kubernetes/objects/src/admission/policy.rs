@@ -11,13 +11,28 @@ use squall_api::patch::{Patch, PatchType, Problem};
 use squall_api::policy_expressions::{OBJECT, PARAMS, ResultType, Scope, VARIABLES};
 use squall_api::schema::Message;
 use squall_api::{Error, Kind};
-use squall_objects::admission::Matcher;
 
 use super::conditions::{Condition, EvalContext};
-use super::webhook::{FailurePolicy, Reinvocation};
+use super::matcher::Matcher;
 
 /// The maximum length of the result of a `messageExpression`.
 const MAX_MESSAGE: usize = 5 * 1024;
+
+/// The `failurePolicy`: what happens to a request when a webhook or policy fails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+pub enum FailurePolicy {
+    #[default]
+    Fail,
+    Ignore,
+}
+
+/// The `reinvocationPolicy`: whether a webhook is called again if a later webhook changes the object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
+pub enum Reinvocation {
+    #[default]
+    Never,
+    IfNeeded,
+}
 
 /// The spec of a policy.
 #[derive(Debug, Clone, Default, Deserialize)]

@@ -1,0 +1,48 @@
+# Two clusters, whose directories share no word with what they deploy.
+for pair in east:one west:two; do
+    put "clusters/${pair%:*}/all.yaml" \
+        "$(kustomization apps "path: apps/${pair#*:}, prune: true, targetNamespace: shop")" \
+        "$(kustomization keys "path: keys/${pair#*:}, prune: true, targetNamespace: shop")"
+    overlay "keys/${pair#*:}" "$(secret login 'user: YQ==, password: Yg==')"
+done
+overlay apps/one "$(deployment web "$(reads login password)")"
+overlay apps/two "$(deployment web "$(reads login user)")"
+put attic/old.yaml "$(deployment old | sed s,apps/v1,extensions/v1beta1,)"
+commit
+
+## One command prints the environments
+result=$(squall test . --environments --offline)
+has $'environment clusters/east\n' '  Kustomization apps: apps/one' $'deployed by nothing\n  attic/old.yaml'
+result=$(squall test . --environments --offline -o json | jq -c '.environments | keys'); has '["clusters/east","clusters/west"]'
+
+## A key is resolved within its environment
+sed -i 's/, password: Yg==//' keys/two/all.yaml; change; has 'exit 0'
+sed -i 's/, password: Yg==//' keys/one/all.yaml; change; has 'exit 1' 'error removed-config'
+change --environment clusters/west; has 'exit 0'
+change --environment north; has 'exit 2'
+
+## A file that nothing deploys fails only if it is named
+put attic/new.yaml "$(deployment new | sed s,apps/v1,extensions/v1beta1,)"
+change; has 'exit 0' 'nothing deploys it'
+change attic/new.yaml; has 'exit 1'
+
+## A file that nothing deploys provides nothing
+put apps/one/flags.yaml '{apiVersion: v1, kind: ConfigMap, metadata: {name: flags}}'
+put apps/one/all.yaml "$(deployment web 'envFrom: [{configMapRef: {name: flags}}]')"
+change; has 'exit 1' 'error not-deployed'
+sed -i 's/all.yaml/&, flags.yaml/' apps/one/kustomization.yaml; change; has 'exit 0'
+
+## A broken root does not make other files look new
+put clusters/east/kustomization.yaml 'resources: [all.yaml, missing.yaml]'
+change; has 'exit 1' missing.yaml; lacks extensions/v1beta1
+
+## Owners that deploy each other are followed once
+for name in a b c d e f g h; do put "ring/$name.yaml" "$(kustomization "$name, namespace: flux" 'path: ring')"; done
+result=$(squall test . --environments --offline); has 'environment ring'
+
+## Argo CD reads subdirectories only with `recurse`
+put sync/a.yaml "$(application a 'path: disks' 'syncPolicy: {automated: {prune: true}}')"
+put disks/a.yaml "$(claim a)"; put disks/b.yaml "$(claim b)"; commit
+mkdir disks/more; mv disks/b.yaml disks/more
+change; has 'error lost-data'
+sed -i 's/path: disks/&, directory: {recurse: true}/' sync/a.yaml; change; has 'exit 0'
