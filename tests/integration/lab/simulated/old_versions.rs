@@ -106,7 +106,7 @@ async fn both_charts_of_a_helm_release_are_downloaded_and_cached() {
     let ctl = ctl.with_env("XDG_CACHE_HOME", &home).with_env("XDG_CONFIG_HOME", &home).with_env("SQUALL_OFFLINE", "0");
     let server = tokio::spawn(serve(listener, directory.path().to_owned()));
 
-    let reason = "the chart web 2.0.0 cannot be downloaded: --offline is set, and the chart is not in the cache";
+    let reason = "the chart web 2.0.0 cannot be downloaded: --offline is set, and it is not in the cache; run with --fetch first";
     assert_eq!(changed(&ctl, "new --from old --offline").await, [reason]);
     assert_eq!(changed(&ctl, "new --from old").await, ["new (HelmRelease web)"]);
     server.abort();
