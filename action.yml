@@ -1,7 +1,7 @@
 # Installs Squall in a GitHub Actions workflow, and tests what a pull request changes. See docs/guides/ci.md.
 #   permissions: {contents: read}
 #   steps:
-#   - uses: actions/checkout@v5
+#   - uses: actions/checkout@v7
 #   - uses: OWNER/squall@v0.1.0
 #     with: {test: true}
 name: Squall

@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
   macos:
     uses: ./.github/workflows/macos.yml

@@ -12,8 +12,8 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
-      - uses: azure/setup-helm@v4
+      - uses: actions/checkout@v7
+      - uses: azure/setup-helm@v5
         with: {version: v3.17.3}
       # These crates call the system directly.
       - run: cargo test --locked -p squall-entropy -p squall-fork

@@ -11,7 +11,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         # The public crates are compared with an earlier commit.
         with:
           fetch-depth: 0
@@ -20,9 +20,9 @@ jobs:
   build:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: cargo build --locked --release --bin squall
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: squall
           path: target/release/squall
@@ -38,7 +38,7 @@ jobs:
     env:
       SHARD: ${{ matrix.shard }}
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: squall
       # The report job decides whether the workflow fails.
@@ -51,13 +51,13 @@ jobs:
           ./squall chaos random --seed "$first" --runs 2000 "${flags[@]}" --results "random-$SHARD.json" || true
           ./squall chaos run --all --seeds "$first..$((first + 19))" "${flags[@]}" --results "built-in-$SHARD.json" || true
           tar --create --gzip --file failed.tar.gz failed
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: results-${{ matrix.shard }}
           path: "*.json"
           if-no-files-found: error
       # The logs, journals and shrunk scenarios of the failed runs.
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: failed-${{ matrix.shard }}
           path: failed.tar.gz
@@ -65,7 +65,7 @@ jobs:
     needs: seeds
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: "{squall,results-*}"
           merge-multiple: true
@@ -73,7 +73,7 @@ jobs:
       - run: |
           chmod +x squall
           ./squall chaos merge {random,built-in}-{1..4}.json --junit report.xml || [ $? = 3 ]
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report

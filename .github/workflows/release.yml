@@ -14,20 +14,20 @@ jobs:
           - {target: aarch64-unknown-linux-musl, runner: ubuntu-24.04-arm}
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - run: sudo apt-get update && sudo apt-get install --yes debian-archive-keyring mmdebstrap musl-tools skopeo uidmap umoci
       # Making the image and testing it both need user namespaces.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@v5
         with: {version: v3.17.3}
-      - uses: actions/setup-go@v5
+      - uses: actions/setup-go@v7
         with: {go-version: stable, cache: false}
       - run: CGO_ENABLED=0 go install sigs.k8s.io/kustomize/kustomize/v5@v5.8.1
       - run: rustup target add ${{ matrix.target }}
       - run: ./dist ${{ matrix.target }}
       - run: packaging/try
       - run: packaging/try-image target/${{ matrix.target }}/dist/squall target/packages/squall-image-*.tar.gz
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.target }}
           path: target/packages/*
@@ -35,13 +35,13 @@ jobs:
   macos:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-python@v5
+      - uses: actions/checkout@v7
+      - uses: actions/setup-python@v7
         with: {python-version: "3.12"}
       - run: pip install -r packaging/macos/requirements.txt
       - run: rustup target add aarch64-apple-darwin x86_64-apple-darwin
       - run: ./dist aarch64-apple-darwin && ./dist x86_64-apple-darwin
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: macos
           path: target/packages/*
@@ -53,8 +53,8 @@ jobs:
         runner: [macos-15, macos-15-intel]
     runs-on: ${{ matrix.runner }}
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with: {name: macos, path: packages}
       - run: packaging/try packages
       - run: |
@@ -70,8 +70,8 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/download-artifact@v4
+      - uses: actions/checkout@v7
+      - uses: actions/download-artifact@v8
         with:
           path: packages
           merge-multiple: true
