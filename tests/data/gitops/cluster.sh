@@ -24,3 +24,11 @@ web 'tty: true'; live; has 'exit 1' 'no terminals'
 web 'args: [new]'; live; has 'exit 0'
 object v1 ResourceQuota share 'hard: {requests.cpu: 200m}' | squall apply -f -
 live --only rollout; has 'exit 1' 'error stuck: the upgrade is stuck' share
+
+## Secrets are requested only as a table without the objects
+exec 3< <(exec kubectl proxy --port 0 -v 6 2>../requests)
+trap 'kill $!; squall cluster down --dir "$cluster" >&2' EXIT
+read -r line <&3
+web "$(reads login password)"; KUBECONFIG=/dev/null live --server "http://${line##* }"; has 'have Secret login'
+result=$(grep '/secrets.*200 OK' ../requests); has includeObject=None
+test -z "$(grep -v includeObject=None <<<"$result")"

@@ -46,3 +46,9 @@ put disks/a.yaml "$(claim a)"; put disks/b.yaml "$(claim b)"; commit
 mkdir disks/more; mv disks/b.yaml disks/more
 change; has 'error lost-data'
 sed -i 's/path: disks/&, directory: {recurse: true}/' sync/a.yaml; change; has 'exit 0'
+
+## The directory of an Application may be inside the chart that defines it
+git rm -qrf --ignore-unmatch .; git clean -qfd
+chart "$(application web 'path: chart/web')"; put chart/web/all.yaml "$(pod web)"; commit
+sed -i s/containers/contianers/ chart/web/all.yaml
+change; has 'exit 1' contianers

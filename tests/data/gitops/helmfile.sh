@@ -52,3 +52,12 @@ diff <(helmfile template | objects) <(objects <../objects) >&2
 chart "$(claim 'data-{{ .Values.a }}')"; commit
 sed -i '/name: api/d' helmfile.yaml; change --allow-commands; lacks 'error lost-data'
 git checkout -q .; sed -i 's/name: web/name: site/' helmfile.yaml; change --allow-commands; has 'exit 1' 'invalid ownership metadata'
+
+## A hook may use a new Secret of a release that it needs
+put keys/Chart.yaml '{apiVersion: v2, name: keys, version: 1.0.0}'
+put keys/templates/all.yaml "$(secret one 'a: YQ==')"
+put helmfile.yaml 'releases: [{name: keys, chart: ./keys}, {name: web, chart: ./chart, needs: [keys]}]'
+commit
+put keys/templates/two.yaml "$(secret two 'a: YQ==')"
+put chart/templates/hook.yaml "$(job 'migrate, annotations: {helm.sh/hook: pre-upgrade}' | sed "s/args: \[''\]/$(reads two a)/")"
+change --allow-commands; has 'exit 0' secretKeyRef; lacks blocked-upgrade

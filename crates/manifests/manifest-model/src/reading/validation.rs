@@ -195,20 +195,16 @@ fn is_generated(document: &Document) -> bool {
 pub fn runs_pods(document: &Document) -> bool {
     TESTED_KINDS.contains(&document.kind())
         || INDIRECT_WORKLOADS.contains(&(document.group(), document.kind()))
-        || document.json.get("spec").is_some_and(has_containers)
+        // The `image` of Flux's `ImageRepository` is only scanned.
+        || (document.group() != "image.toolkit.fluxcd.io" && document.json.get("spec").is_some_and(has_containers))
 }
 
 fn has_containers(value: &Value) -> bool {
     value.as_object().is_some_and(|fields| {
         fields.get("containers").is_some_and(Value::is_array)
-            || fields.get("image").is_some_and(|image| has_version(image) || fields.contains_key("replicas"))
+            || fields.contains_key("image")
             || fields.values().any(has_containers)
     })
-}
-
-/// An image without a version may only name a repository, as in Flux's `ImageRepository`.
-fn has_version(image: &Value) -> bool {
-    image.as_str().and_then(|it| it.rsplit('/').next()).is_none_or(|name| name.contains(':'))
 }
 
 /// Validates an object as an apiserver would, and adds it to the model.

@@ -48,7 +48,7 @@ fn only_complete_long_running_templates_are_tested() {
         ("Kibana", "podTemplate: {spec: {containers: [{name: kibana}]}}", "only a part"),
         ("Broker", "override: {template: POD}", "only a part"),
         ("Cluster", "leader: POD, worker: POD", "several pod templates"),
-        ("Database", "image: 'postgres:17'", "no pod template"),
+        ("Database", "image: 'postgres'", "no pod template"),
         ("App", "replicas: many, template: POD", "cannot be tested as a built-in kind"),
     ] {
         let spec = spec.replace("POD", POD);

@@ -11,7 +11,7 @@ use crate::sources::kustomize::{self, Overlay};
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
-use crate::sources::{appearance, background, paths, patterns, placeholders, plain};
+use crate::sources::{appearance, background, helm, paths, patterns, placeholders, plain};
 use crate::target::{Document, Input};
 
 /// A directory that is ready to be rendered.
@@ -84,7 +84,13 @@ impl Synced {
             Program::Argocd | Program::Helm | Program::Kubectl => self.files_of_argo(files)?,
         };
         entries.dedup();
-        entries.retain(|entry| found.contains(&boundary::resolve(&self.path.join(entry))));
+        // The search does not enter a chart.
+        let is_in_chart = |path: &Path| path.ancestors().any(|it| helm::is_chart(it) && request.covers(it));
+        entries.retain(|entry| {
+            let path = self.path.join(entry);
+            let real = boundary::resolve(&path);
+            found.contains(&real) || (is_in_chart(&real) && request.covers(&paths::absolute(&path)))
+        });
         Ok(entries)
     }
 
