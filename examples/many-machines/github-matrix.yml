@@ -17,7 +17,7 @@ jobs:
       - uses: OWNER/squall@v0.1.0
       # The merge job below decides whether the workflow fails.
       - run: squall chaos random --seed 1 --runs 1000 --shard ${{ matrix.shard }}/20 --results ${{ matrix.shard }}.json || true
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: results-${{ matrix.shard }}
           path: ${{ matrix.shard }}.json
@@ -27,11 +27,11 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: OWNER/squall@v0.1.0
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
       - run: squall chaos merge *.json --report report.html --junit report.xml
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: report

@@ -60,7 +60,7 @@ pub struct TestArgs {
     /// Write each check's scenario and files to this directory, and exit
     #[arg(long, alias = "keep", value_name = "DIR")]
     pub export: Option<PathBuf>,
-    /// Generate a squall.yaml project file for the manifests that are found, and exit
+    /// Generate a squall.yaml project file for the manifests that are found, print a CI workflow, and exit
     #[arg(long, conflicts_with_all = ["explain", "export"])]
     pub init: bool,
     /// Describe your cluster's nodes and storage classes in squall.yaml, and exit
@@ -250,9 +250,14 @@ pub struct OldVersionArgs {
     /// Test the upgrade from what runs in your cluster
     ///
     /// This lists objects in the cluster that --kubeconfig and --context select. It changes nothing there, and never
-    /// requests a Secret.
+    /// requests the value of a Secret.
     #[arg(long, conflicts_with_all = ["from", "base", "from_values", "from_set"], help_heading = CHANGE)]
     pub from_cluster: bool,
+    /// Pass with a warning if the untested parts of a change could not be tested before either
+    ///
+    /// A change that makes something untestable, or adds something that cannot be rendered, still exits with 4.
+    #[arg(long, help_heading = CHANGE)]
+    pub allow_existing_gaps: bool,
     /// Values file for the old version, in place of the other values files
     #[arg(long, value_name = "FILE", help_heading = CHANGE)]
     pub from_values: Vec<PathBuf>,

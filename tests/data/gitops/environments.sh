@@ -52,3 +52,13 @@ git rm -qrf --ignore-unmatch .; git clean -qfd
 chart "$(application web 'path: chart/web')"; put chart/web/all.yaml "$(pod web)"; commit
 sed -i s/containers/contianers/ chart/web/all.yaml
 change; has 'exit 1' contianers
+
+## A source is another repository if a different one is a remote of the checkout
+git remote add origin git@example.com:team/infra.git
+source_and_sync() {
+    object source.toolkit.fluxcd.io/v1 GitRepository "$1" "url: 'https://example.com/team/$1'"; echo ---
+    object kustomize.toolkit.fluxcd.io/v1 Kustomization "$1" "sourceRef: {kind: GitRepository, name: $1}, path: deploy,
+      targetNamespace: $1"
+}
+git clean -qfd; put cluster/all.yaml "$(source_and_sync infra)" "$(source_and_sync tenant)"; overlay deploy "$(pod web)"
+run; has 'namespace: infra'; lacks 'namespace: tenant'

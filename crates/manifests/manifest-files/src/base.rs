@@ -1,14 +1,19 @@
 //! The old version of a repository. A test of a change starts from this version.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use crate::target::Skipped;
+use crate::target::{Document, Input, Skipped, Target};
 
 /// The old version of all manifests in a test.
 #[derive(Debug, Clone, Default)]
 pub struct Base {
     /// The name by which the user knows the old version, such as `origin/main`.
     pub name: String,
+    /// The commit, if the old version is a git revision.
+    pub commit: Option<String>,
+    /// The canonical paths of the files that the change touches.
+    pub changed_files: BTreeSet<PathBuf>,
     /// Whether the old version was read from a cluster. If so, Squall cannot tell which files and fields have changed.
     pub is_cluster: bool,
     /// The names of the unchanged [targets](crate::target::Target), such as charts and overlays. They are not tested.
@@ -19,4 +24,44 @@ pub struct Base {
     /// The changes that could not be tested, for example because a chart's old version cannot be read. They are
     /// reported, but do not fail the test.
     pub tolerated: Vec<Skipped>,
+    /// The skipped parts of the change that could not be tested in the old version either.
+    pub existing_gaps: Vec<Skipped>,
+    /// The targets whose old version cannot be deployed, by name.
+    pub broken: BTreeMap<String, Breakage>,
+    /// The Flux and Argo CD objects that differ between the versions.
+    pub owner_changes: Vec<OwnerChange>,
+}
+
+/// What is known about a target whose old version cannot be deployed.
+#[derive(Debug, Clone, Default)]
+pub struct Breakage {
+    /// Whether the old version has a mistake. Otherwise only this test cannot read it, for example without a download.
+    pub is_certain: bool,
+    /// The entry of [`Base::tolerated`] for the untested upgrade.
+    pub skipped: Option<Skipped>,
+    /// The name of the earlier commit that serves as the old version instead.
+    pub ancestor: Option<String>,
+}
+
+/// Both versions of the Flux and Argo CD objects that one target defines.
+#[derive(Debug, Clone)]
+pub struct OwnerChange {
+    /// The name of the target's environment, or else that of the target.
+    pub place: String,
+    /// Whether the target's deploy tool deletes an object that leaves the manifests.
+    pub is_pruned: bool,
+    /// The old objects.
+    pub old: Vec<Document>,
+    /// The new objects.
+    pub new: Vec<Document>,
+}
+
+impl Base {
+    /// Records that a target needs no test after all.
+    pub fn set_unchanged(&mut self, target: &Target) {
+        self.unchanged.push(target.name.clone());
+        if let Input::Chart(chart) = &target.input {
+            self.unchanged_values.extend(chart.options.values.iter().cloned().chain([chart.path.join("values.yaml")]));
+        }
+    }
 }

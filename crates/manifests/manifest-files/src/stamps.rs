@@ -1,6 +1,6 @@
 //! Detects changes to the files that a test may read.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
@@ -19,20 +19,22 @@ const TEMPORARY_PREFIXES: [&str; 3] = ["#", ".#", ".squall-"];
 const TEMPORARY_SUFFIXES: [&str; 5] = ["~", ".swp", ".swo", ".swx", ".tmp"];
 
 /// The *stamp* (modification time and size) of each file that a test may read.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct Stamps(BTreeMap<PathBuf, (Option<SystemTime>, u64)>);
 
 impl Stamps {
     /// Reads the stamps of the files within `boundary`, except for `outputs`, which the test writes. A git-ignored file
-    /// is included only if the command line names it.
+    /// is included only if the command line names it, or if it is among the `inputs` of a test. In a directory of `inputs`, every
+    /// file counts.
     ///
     /// # Errors
     /// If the project has too many files.
-    pub fn read(boundary: &Boundary, outputs: &[PathBuf]) -> anyhow::Result<Self> {
-        let mut roots: Vec<PathBuf> = boundary.paths().collect();
+    pub fn read(boundary: &Boundary, inputs: &BTreeSet<PathBuf>, outputs: &[PathBuf]) -> anyhow::Result<Self> {
+        let (directories, files): (Vec<_>, Vec<_>) = inputs.iter().partition(|path| path.is_dir());
+        let mut roots: Vec<PathBuf> = boundary.paths().chain(directories.into_iter().cloned()).collect();
         roots.sort();
         roots.dedup();
-        let mut stamps = BTreeMap::new();
+        let mut stamps = BTreeMap::from_iter(files.into_iter().filter_map(|file| stamp(file)));
         for root in &roots {
             let mut walk = ignore::WalkBuilder::new(root);
             walk.hidden(false).filter_entry(|entry| !PRIVATE_DIRECTORIES.iter().any(|name| entry.file_name() == *name));
@@ -48,12 +50,12 @@ impl Stamps {
                 let is_below_definition = path.parent().and_then(|parent| is_rendered.get(parent)) == Some(&true);
                 if entry.file_type().is_some_and(|kind| kind.is_dir()) {
                     let has_definition = || DEFINITIONS.iter().any(|name| path.join(name).exists());
-                    is_rendered.insert(path.to_owned(), is_below_definition || has_definition());
+                    is_rendered
+                        .insert(path.to_owned(), is_below_definition || inputs.contains(path) || has_definition());
                 } else if (path == root || is_below_definition || has_input_name(path))
                     && !is_temporary(entry.file_name())
-                    && let Ok(metadata) = path.metadata()
                 {
-                    stamps.insert(path.to_owned(), (metadata.modified().ok(), metadata.len()));
+                    stamps.extend(stamp(path));
                 }
             }
         }
@@ -62,6 +64,18 @@ impl Stamps {
         }
         Ok(Self(stamps))
     }
+
+    /// Adds the files of `later` that are missing here although they have not been modified since `start`. Such a file has
+    /// only just become known as an input.
+    pub fn adopt(&mut self, later: &Self, start: SystemTime) {
+        for (file, stamp) in later.0.iter().filter(|(_, (modified, _))| *modified < Some(start)) {
+            self.0.entry(file.clone()).or_insert(*stamp);
+        }
+    }
+}
+
+fn stamp(file: &Path) -> Option<(PathBuf, (Option<SystemTime>, u64))> {
+    file.metadata().ok().map(|metadata| (file.to_owned(), (metadata.modified().ok(), metadata.len())))
 }
 
 fn has_input_name(path: &Path) -> bool {
@@ -95,7 +109,8 @@ mod tests {
         write(".gitignore", "secret/\n");
         let named = NamedPaths { files: vec![root.join("secret/named.conf")], ..NamedPaths::default() };
         let boundary = Boundary::new(root, &named);
-        let read = || Stamps::read(&boundary, &[root.join("result.json")]).unwrap();
+        let inputs = ["secret/read.conf", "tanka"].map(|name| root.join(name)).into();
+        let read = || Stamps::read(&boundary, &inputs, &[root.join("result.json")]).unwrap();
         for (name, counts) in [
             ("squall.yaml", true),
             ("deploy/web.YML", true),
@@ -104,6 +119,8 @@ mod tests {
             ("overlay/.env", true),
             ("secret/named.conf", true),
             ("secret/other.yaml", false),
+            ("secret/read.conf", true),
+            ("tanka/lib/web.libsonnet", true),
             ("src/main.go", false),
             ("result.json", false),
             (".git/state.json", false),

@@ -110,6 +110,12 @@ impl Target {
         self.all_documents().map(|it| &it.file).chain(self.errors.iter().map(|it| &it.location.file)).collect()
     }
 
+    /// Returns the name of the environment, or else that of the target.
+    #[must_use]
+    pub fn place(&self) -> &str {
+        self.environment.as_ref().unwrap_or(&self.name)
+    }
+
     /// Whether the files say that both targets are deployed to the same cluster.
     #[must_use]
     pub fn shares_environment(&self, other: &Self) -> bool {

@@ -99,3 +99,12 @@ pub fn describe(model: &Model, context: &Context) -> Vec<String> {
     Versions::read(model, old_version(model), context, &Neighbors::default())
         .map_or_else(|limit| vec![limit], |it| Plan::new(&it, &[]).describe())
 }
+
+/// Returns the indexes of the callers of each workload; `None` if the target is too large to tell.
+pub fn callers(model: &Model, context: &Context) -> Option<Vec<Vec<usize>>> {
+    let neighbors = Neighbors::default();
+    let plan = Plan::new(&Versions::read(model, None, context, &neighbors).ok()?, &[]);
+    let index = |name: &String| model.workloads.iter().position(|it| it.object.name == *name);
+    let ids = model.workloads.iter().map(|it| model.document(it.object.document).id(&model.target.namespace));
+    Some(ids.map(|id| plan.callers(&id).iter().filter_map(index).collect()).collect())
+}

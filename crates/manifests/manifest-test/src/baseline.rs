@@ -68,6 +68,20 @@ impl Baseline {
         self.lines.iter().fold(format!("{HEADER}{VERSION}\n"), |text, line| text + line + "\n")
     }
 
+    /// Like [`Self::apply`], for a change that edits the baseline. Records the errors that `old` does not list.
+    pub fn apply_edited(&self, old: &Self, outcome: &mut Outcome, repository: &Repository) {
+        let unmarked = Vec::from_iter(outcome.targets.iter().map(|target| target.findings.clone()));
+        old.apply(outcome, repository);
+        let targets = outcome.targets.iter_mut().zip(unmarked);
+        let with_old =
+            Vec::from_iter(targets.map(|(target, findings)| std::mem::replace(&mut target.findings, findings)));
+        self.apply(outcome, repository);
+        for (target, with_old) in outcome.targets.iter_mut().zip(with_old) {
+            let excused = with_old.into_iter().zip(&target.findings).filter(|(old, new)| old.fails() && !new.fails());
+            target.excused.extend(excused.map(|(old, _)| old));
+        }
+    }
+
     /// Marks the findings that are in the baseline as known.
     pub fn apply(&self, outcome: &mut Outcome, repository: &Repository) {
         let models = outcome.targets.iter().map(|target| &target.model);

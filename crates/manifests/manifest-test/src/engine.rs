@@ -5,100 +5,47 @@
 mod applications;
 mod causes;
 mod confirmation;
+mod excuses;
 mod fixes;
 mod guesses;
 mod measuring;
+mod outcome;
+mod precedents;
 mod split;
 
 use std::collections::BTreeSet;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use futures_util::future::{LocalBoxFuture, join_all};
 use squall_lab::runner::Backend;
-use squall_manifest_files::base::Base;
-use squall_manifest_files::files::FileUses;
-use squall_manifest_model::{Model, Role, Shutdown, Workload};
+use squall_manifest_model::{Model, Role, Shutdown};
 
+pub use self::outcome::{Outcome, TargetOutcome};
 pub use self::split::select_shard;
-use crate::agreement::{Agreement, RealRun};
+use crate::agreement::Agreement;
 use crate::application::{ApplicationResult, old_version};
 use crate::check::Check;
 use crate::finding::Finding;
+use crate::history::History;
 use crate::observation::Behavior;
 use crate::options::Options;
 use crate::plan::{Batch, Setup, Variant};
 use crate::project::{Ignore, accept};
 use crate::rule::Proof;
-use crate::runner::{Progress, ProgressCallback, Purpose, ReportedRuns, Runner};
+use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};
 use crate::upgrade::Transition;
-use crate::{existing, rules};
-
-/// The result of a test.
-#[derive(Debug, Default)]
-pub struct Outcome {
-    /// The result of each target.
-    pub targets: Vec<TargetOutcome>,
-    /// The problems of the test clusters. They make the result uncertain, but are not faults in the manifests.
-    pub warnings: Vec<String>,
-    /// What was requested but did not run, such as real images. Unlike warnings, these entries do not affect the
-    /// verdict.
-    pub untested: Vec<String>,
-    /// Whether each file was read, skipped or left out when the targets were loaded.
-    pub files: FileUses,
-    /// The runs of the checks whose results are reported.
-    pub runs: ReportedRuns,
-    /// The random seed for the first run of each simulated check.
-    pub seed: u64,
-    /// The selected checks.
-    pub checks: Vec<Check>,
-    /// How long the test took.
-    pub duration: Duration,
-    /// The old version that the manifests were compared with. It is set only if a change is tested.
-    pub base: Option<Base>,
-}
-
-/// The result of a test for one target.
-#[derive(Debug, Default)]
-pub struct TargetOutcome {
-    /// The model of the target.
-    pub model: Model,
-    /// The backend that ran its checks.
-    pub backend: Backend,
-    /// The observed behavior of each workload, in model order.
-    pub behaviors: Vec<Behavior>,
-    /// The result of simulating all workloads together.
-    pub application: ApplicationResult,
-    /// The findings.
-    pub findings: Vec<Finding>,
-    /// The checks that were repeated with real containers.
-    pub real_runs: Vec<RealRun>,
-    /// The checks that were not repeated with real containers, although the workload's images can run. Each entry
-    /// includes the reason.
-    pub unconfirmed: Vec<String>,
-}
-
-impl TargetOutcome {
-    /// Returns the workloads that call `workload`, directly or through others.
-    #[must_use]
-    pub fn callers(&self, workload: &Workload) -> Vec<&Workload> {
-        let id = self.model.document(workload.object.document).id(&self.model.target.namespace);
-        let names = self.application.callers.get(&id).into_iter().flatten();
-        names.filter_map(|name| self.model.workloads.iter().find(|other| other.object.name == *name)).collect()
-    }
-
-    /// Returns whether a workload or a Job took part in the joint run of all workloads. `title` is its kind and name,
-    /// such as `Job migrate`.
-    #[must_use]
-    pub fn ran_in_application(&self, title: &str) -> bool {
-        self.application.components.iter().any(|id| id.to_string() == title)
-    }
-}
+use crate::{existing, rules, victims};
 
 /// Tests the target of each model. The future is boxed so that its code is compiled in this crate, not in the crate
 /// that awaits it.
 #[must_use]
-pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -> LocalBoxFuture<'_, Outcome> {
+pub fn test<'a>(
+    models: Vec<Model>,
+    options: &'a Options,
+    mut history: Option<&'a mut History>,
+    progress: ProgressCallback,
+) -> LocalBoxFuture<'a, Outcome> {
     Box::pin(async move {
         let start = Instant::now();
         if options.announces_errors {
@@ -113,7 +60,8 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
         let sizes: Vec<usize> = models.iter().map(split::size).collect();
         let mut models = models.into_iter();
         for count in split::waves(&sizes) {
-            let wave = test_wave(models.by_ref().take(count).collect(), options, &mut runner).await;
+            let wave =
+                test_wave(models.by_ref().take(count).collect(), options, history.as_deref_mut(), &mut runner).await;
             outcome.targets.extend(wave.targets);
             outcome.warnings.extend(wave.warnings);
             let (done, remaining) = sizes.split_at(outcome.targets.len());
@@ -127,6 +75,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
         outcome.warnings.retain(|warning| seen.insert(warning.clone()));
         Outcome {
             runs: runner.finish().await,
+            untested: history.map(|history| history.problems.clone()).unwrap_or_default(),
             seed: options.seed,
             checks: options.checks.clone(),
             duration: start.elapsed(),
@@ -137,7 +86,40 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
 }
 
 /// Tests one wave (a group of targets) from start to finish. The simulated checks of all its targets run in parallel.
-async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
+async fn test_wave(
+    models: Vec<Model>,
+    options: &Options,
+    mut history: Option<&mut History>,
+    runner: &mut Runner<'_>,
+) -> Outcome {
+    let mut outcome = Box::pin(examine(models, options, runner)).await;
+    for target in &mut outcome.targets {
+        if let Some(former) = &options.former {
+            match excuses::excused(target, former, options, runner).await {
+                Ok(errors) => target.excused = errors,
+                Err(error) => target.unconfirmed.push(format!("the change with the old project file ({error:#})")),
+            }
+        }
+        if let Some(history) = history.as_deref_mut()
+            && let Err(error) = Box::pin(precedents::reconsider(target, history, options, runner)).await
+        {
+            history.problems.push(format!("the earlier versions of {} ({error:#})", target.model.target.name));
+        }
+    }
+    fixes::withhold_hazardous_fixes(&mut outcome.targets, options);
+    let warnings = fixes::verify(&mut outcome.targets, options, runner).await;
+    outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
+    for target in &mut outcome.targets {
+        confirmation::confirm_fixes(target, options, runner).await;
+        for run in target.real_runs.iter().filter(|run| run.agreement != Agreement::Confirmed) {
+            target.behaviors[run.workload].observations.insert(run.check, run.real.clone());
+        }
+    }
+    outcome
+}
+
+/// Runs the checks, and derives the findings.
+async fn examine(mut models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
     let first_run = runner.next_number();
     let mut unmeasured = Vec::new();
     for model in &mut models {
@@ -162,16 +144,19 @@ async fn test_wave(mut models: Vec<Model>, options: &Options, runner: &mut Runne
     outcome.warnings.extend(results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")));
     let failed = outcome.targets.iter().map(|target| &target.application).filter(|it| !it.failures.is_empty());
     runner.keep_only(first_run, &failed.filter_map(|it| it.run).collect());
-    fixes::withhold_hazardous_fixes(&mut outcome.targets, options);
-    let warnings = fixes::verify(&mut outcome.targets, options, runner).await;
-    outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
-    for target in &mut outcome.targets {
-        confirmation::confirm_fixes(target, options, runner).await;
-        for run in target.real_runs.iter().filter(|run| run.agreement != Agreement::Confirmed) {
-            target.behaviors[run.workload].observations.insert(run.check, run.real.clone());
-        }
+    for (base, target) in outcome.targets.iter_mut().filter_map(|target| Some((options.base.as_ref()?, target))) {
+        existing::mark_uncovered(&target.model, base, &mut target.findings);
     }
     outcome
+}
+
+/// Examines a version that the report does not show.
+async fn examine_aside(model: Model, options: &Options, runner: &mut Runner<'_>) -> anyhow::Result<TargetOutcome> {
+    let first_run = runner.next_number();
+    let mut outcome = Box::pin(examine(vec![model], options, runner)).await;
+    runner.keep_only(first_run, &BTreeSet::new());
+    anyhow::ensure!(outcome.warnings.is_empty(), "{}", outcome.warnings.join("; "));
+    Ok(outcome.targets.remove(0))
 }
 
 /// Adds the findings about all workloads together, and the edits that cause each error.
@@ -251,6 +236,7 @@ fn find(model: &Model, behaviors: &[Behavior], options: &Options) -> Vec<Finding
         versions.flat_map(|it| &it.target.documents).filter(|it| it.is_callee()).map(|it| (it.title(), &it.file)),
     );
     findings.retain(|finding| !callees.contains(&(finding.object.clone(), &finding.location.file)));
+    victims::review(model, behaviors, options, &mut findings);
     accept(&options.ignores, model, behaviors, &mut findings);
     findings
 }
@@ -261,11 +247,17 @@ async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &m
     let Some(transition) = Transition::of(&target.model).filter(|transition| !transition.is_version_bump) else {
         return Vec::new();
     };
-    let (workloads, checks) = existing::needed_runs(&transition, &target.findings);
+    let (workloads, checks) = existing::needed_runs(&transition, &target.behaviors, &target.findings);
     let checks = Vec::from_iter(checks);
     let old = subject(transition.old.model, workloads, &checks, options);
     let (before, warnings) = run_subjects(&[old], Purpose::Verification, runner).await;
-    existing::mark(&transition, &before[0], &target.behaviors, &mut target.findings);
+    let (old, before) = (transition.old.model, &before[0]);
+    let mut known = rules::find(old, before);
+    victims::review(old, before, options, &mut known);
+    target.fixed = existing::Observed { transition: &transition, before, after: &target.behaviors }
+        .compare(known, &mut target.findings);
+    let failed = transition.predecessors.iter().filter(|(_, old)| before[**old].start_failure.is_some());
+    target.never_started = failed.map(|(new, _)| *new).collect();
     warnings
 }
 

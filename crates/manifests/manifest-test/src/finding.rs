@@ -59,6 +59,22 @@ pub struct Finding {
     pub remedy: Remedy,
     /// Whether the finding is new, already known or ignored.
     pub status: Status,
+    /// How the finding compares with the old version.
+    pub standing: Standing,
+}
+
+/// How a finding compares with the old version. Only an error that is new or worse fails the test of a change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Standing {
+    /// The old version does not have it.
+    New,
+    /// The old version has it, but with less harm.
+    Worse,
+    /// The old version has it too, or an earlier version that the change returns to.
+    Existing,
+    /// The old version does not work well enough to tell.
+    Unknown,
 }
 
 /// An unconfirmed condition that a finding depends on.
@@ -89,7 +105,7 @@ pub enum Status {
     New,
     /// The finding is in the baseline, which is the file of known findings.
     Known,
-    /// The old version has the finding too.
+    /// The change does not answer for the finding; see [`Standing`].
     Existing,
     /// `squall.yaml` ignores the finding, for the given reason.
     Ignored(String),
@@ -293,7 +309,33 @@ impl Finding {
             failure: None,
             remedy: Remedy::None,
             status: Status::New,
+            standing: Standing::New,
         }
+    }
+
+    /// Records how the finding compares with the old version, and so whether the change answers for it.
+    pub fn set_standing(&mut self, standing: Standing) {
+        self.standing = standing;
+        if matches!(self.status, Status::New | Status::Existing) {
+            self.status =
+                if matches!(standing, Standing::New | Standing::Worse) { Status::New } else { Status::Existing };
+        }
+    }
+
+    /// Whether `other` reports the same problem, given that both have the same subject. A list index in the cause is ignored,
+    /// because any insertion shifts it.
+    #[must_use]
+    pub fn has_same_cause(&self, other: &Self) -> bool {
+        let [own, others] = [self, other]
+            .map(|it| it.cause.split(['[', ']']).filter(|part| *part == it.cause || part.parse::<usize>().is_err()));
+        self.rule == other.rule && own.eq(others)
+    }
+
+    /// Whether the finding shows that its version does not work, whichever version came before.
+    #[must_use]
+    pub fn is_defect(&self) -> bool {
+        let is_rejection = self.workload.is_none() && self.checks.is_empty() && self.rule.harm().is_some();
+        self.severity == Severity::Error && (self.is_fatal || is_rejection)
     }
 
     /// Lowers the severity to [`Severity::Advice`] if `condition` holds.
@@ -325,6 +367,7 @@ impl Finding {
     /// Turns the finding into new advice. Use this instead of [`Status::Existing`] if a problem of the old version will
     /// block the rollout of the tested change.
     pub fn warn_of_old_blocker(&mut self) {
+        self.standing = Standing::Existing;
         (self.severity, self.status) = (self.severity.max(Severity::Advice), Status::New);
         self.details.push("the old version has this problem too, and this change starts a rollout".to_owned());
     }

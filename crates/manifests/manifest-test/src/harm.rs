@@ -7,7 +7,8 @@ use squall_referee::evidence::CauseKind;
 
 use crate::check::{Check, Occasion};
 use crate::finding::{Finding, Symptom};
-use crate::observation::{Behavior, Observation};
+use crate::observation::{Behavior, Cause, ClientKind, Observation};
+use crate::plan::edge_rate;
 use crate::rule::{Harm, Property};
 
 /// The failed requests that one finding causes in one check. Other findings may cause further failures.
@@ -22,6 +23,15 @@ pub struct Loss {
     /// The longest time in which every request failed. It is set to zero unless this finding causes more than half of
     /// the check's failed requests.
     pub outage: Duration,
+    /// Whether the edge (an ingress controller or a load balancer) keeps these failures from its users.
+    pub is_hidden_by_edge: bool,
+}
+
+impl Loss {
+    /// Returns how long the failures last, or would last if they came in a row.
+    pub fn time(self) -> Duration {
+        self.outage.max(self.rate.map_or(Duration::ZERO, |rate| Duration::from_secs(self.lost as u64) / rate.max(1)))
+    }
 }
 
 /// Returns the harm of a finding. The harm comes from the rule's declaration, or else from the results of the checks.
@@ -43,8 +53,9 @@ pub fn is_brief(finding: &Finding, behavior: Option<&Behavior>) -> bool {
 /// If the `availability` setting in `squall.yaml` accepts a finding, returns the reason. `stated` is that setting for
 /// the finding's workload.
 pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability) -> Option<&'static str> {
-    let exceeds_limit = observations(finding, Some(behavior))
-        .any(|(check, observation)| check.occasion().limit(stated).is_some_and(|limit| observation.downtime() > limit));
+    let exceeds_limit = observations(finding, Some(behavior)).any(|(check, observation)| {
+        check.occasion().limit(stated).is_some_and(|limit| observation.downtime(check) > limit)
+    });
     if exceeds_limit || !is_brief(finding, Some(behavior)) {
         return None;
     }
@@ -60,24 +71,53 @@ pub fn acceptance(finding: &Finding, behavior: &Behavior, stated: &Availability)
 /// is most common in practice: for example, a rollout rather than a drain. `siblings` are the findings of the same
 /// workload.
 pub fn loss(finding: &Finding, siblings: &[&Finding], behavior: &Behavior) -> Option<Loss> {
-    let losses = observations(finding, Some(behavior)).map(|(check, observation)| {
-        let lost = match counted(finding) {
-            Some(symptom) => symptom.main_cause().map_or(0, |kind| observation.lost_to(kind)),
-            None => {
-                observation.causes.iter().filter(|it| is_own(finding, siblings, it.breaker)).map(|it| it.lost).sum()
-            }
-        };
-        let outage = if lost * 2 > observation.lost() { observation.outage } else { Duration::ZERO };
-        match counted(finding).filter(|_| lost == 0) {
-            Some(symptom) => {
-                let clients = observation.clients.values().filter(|client| client.lost() > 0);
-                let requests = clients.map(|client| client.requests).sum();
-                Loss { check, lost: symptom.measure(observation), requests, rate: None, outage }
-            }
-            None => Loss { check, lost, requests: observation.requests, rate: Some(observation.rate), outage },
+    losses(finding, siblings, behavior).min_by_key(|loss| (loss.check.occasion(), loss.check))
+}
+
+/// Returns the loss in each check that has one.
+pub fn losses<'a>(
+    finding: &'a Finding,
+    siblings: &'a [&'a Finding],
+    behavior: &'a Behavior,
+) -> impl Iterator<Item = Loss> {
+    let all = observations(finding, Some(behavior)).map(|(check, it)| loss_in(finding, siblings, check, it));
+    all.filter(|loss| loss.lost > 0)
+}
+
+/// Returns how long requests fail because of `finding` in a check; `None` if the check did not run.
+pub fn downtime(finding: &Finding, check: Check, behavior: &Behavior) -> Option<Duration> {
+    Some(loss_in(finding, &[], check, behavior.observations.get(&check)?).time())
+}
+
+/// Measures a loss where requests enter: at the edge if it lost any, and otherwise at the Service.
+fn loss_in(finding: &Finding, siblings: &[&Finding], check: Check, observation: &Observation) -> Loss {
+    let own = |causes: &[Cause]| -> usize {
+        causes.iter().filter(|it| is_own(finding, siblings, it.breaker)).map(|it| it.lost).sum()
+    };
+    let client = if let Some(Symptom::ClientLost(client, _)) = finding.symptom { Some(client) } else { None };
+    let lost = if client.is_some() { 0 } else { own(&observation.causes) };
+    let edge = observation.edge();
+    let direct = Loss {
+        check,
+        lost,
+        requests: observation.requests,
+        rate: Some(observation.rate),
+        outage: if lost * 2 > observation.lost() { observation.outage } else { Duration::ZERO },
+        is_hidden_by_edge: edge.is_some_and(|edge| edge.lost() == 0),
+    };
+    let edge = edge.filter(|edge| client.is_none_or(|it| it == ClientKind::Edge) && own(&edge.causes) > 0);
+    match (edge, counted(finding)) {
+        (Some(edge), _) => {
+            let loss =
+                Loss { lost: own(&edge.causes), requests: edge.requests, rate: Some(edge_rate(check)), ..direct };
+            Loss { outage: if direct.outage.as_secs() > 0 { loss.time() } else { Duration::ZERO }, ..loss }
         }
-    });
-    losses.filter(|loss| loss.lost > 0).min_by_key(|loss| (loss.check.occasion(), loss.check))
+        (None, Some(symptom)) if lost == 0 => {
+            let requests = observation.clients.values().filter(|it| it.lost() > 0).map(|it| it.requests).sum();
+            Loss { lost: symptom.measure(observation), requests, rate: None, ..direct }
+        }
+        (None, _) => direct,
+    }
 }
 
 /// Returns whether failed requests with the cause `kind` are attributed to `finding` rather than to its `siblings`.

@@ -12,7 +12,8 @@
 //!    later tests.
 //! 4. `rules` derives findings and proposes fixes, and `hazard` withholds a fix that would do harm if a guess were
 //!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results with and
-//!    without the fixes. `upgrade` compares the old and the new version of the target.
+//!    without the fixes. `upgrade` compares the old and the new version of the target, and `existing` their findings.
+//!    [`History`] supplies earlier versions if the old one is broken.
 //! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
@@ -23,7 +24,7 @@
 //! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
 //! with the simulated rollout.
 //!
-//! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `real_images`, `runner`, `cache`, `cause`
+//! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `history`, `real_images`, `runner`, `cache`, `cause`
 //! and `edit`. [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
@@ -41,10 +42,12 @@ mod finding;
 mod fixtures;
 mod harm;
 mod hazard;
+mod history;
 pub mod manual;
 mod observation;
 mod options;
 mod parallel;
+mod phrases;
 pub mod plan;
 pub mod project;
 pub mod real_images;
@@ -59,6 +62,7 @@ mod schemas;
 mod timeline;
 mod upgrade;
 mod verification;
+mod victims;
 
 pub use application::{describe as describe_application, plan as plan_application};
 pub use baseline::Baseline;
@@ -66,12 +70,13 @@ pub use cache::Cache;
 pub use check::{Check, Occasion};
 pub use edit::{Delivery, Edits};
 pub use engine::{Outcome, select_shard, test};
-pub use options::{Options, Sharding};
+pub use history::History;
+pub use options::{FormerSettings, Options, Sharding};
 pub use redaction::SecretValues;
 pub use rule::{Declaration, Harm, Proof, Property, Rule};
 pub use runner::{Progress, ReportedRuns};
 pub use squall_application::Neighbors;
-pub use upgrade::attach as attach_upgrade;
+pub use upgrade::model_of;
 
 /// The assumptions about every simulated app. The user can override them with facts in the project file, `squall.yaml`.
 pub const ASSUMPTIONS: [&str; 7] = [

@@ -53,6 +53,17 @@ pub struct Options {
     pub ignores: Vec<Ignore>,
     /// The old version that the manifests are compared with. It is set only in the test of a change.
     pub base: Option<Base>,
+    /// The settings of the old project file, if the change edits any that decide what is an error.
+    pub former: Option<FormerSettings>,
+}
+
+/// The settings that a test would have without the change to the project file.
+#[derive(Debug, Clone)]
+pub struct FormerSettings {
+    /// What is known about the apps and the cluster.
+    pub context: Context,
+    /// The findings to ignore.
+    pub ignores: Vec<Ignore>,
 }
 
 /// How the machines of a split test exchange their results.

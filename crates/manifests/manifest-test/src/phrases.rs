@@ -1,4 +1,4 @@
-//! Phrases that several parts of a report use.
+//! Phrases that findings and reports use.
 
 use std::time::Duration;
 

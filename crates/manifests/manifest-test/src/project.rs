@@ -25,7 +25,7 @@ use squall_manifest_model::{Availability, ClusterShape, Facts, Model, replace_cl
 
 pub use self::acceptance::Ignore;
 pub(crate) use self::acceptance::accept;
-pub use self::template::template;
+pub use self::template::{WORKFLOW, coverage, template};
 use crate::real_images::RealImages;
 use crate::rule::Rule;
 
@@ -220,6 +220,13 @@ impl Project {
             !matches!(*key, "targets" | "exclude" | "enforce" | "ignore") && self.written[key] != old.written[key]
         })
         .collect()
+    }
+
+    /// Whether a setting that decides what is an error differs from `old`.
+    #[must_use]
+    pub fn judges_differently(&self, old: &Self) -> bool {
+        !self.changed_settings(old).is_empty()
+            || ["enforce", "ignore"].iter().any(|key| self.written[key] != old.written[key])
     }
 
     /// Returns the project for rendering the old manifests. Also sets `is_new` on the `targets` entries that `old`

@@ -96,6 +96,10 @@ pub enum Property {
     FollowsFrom(&'static str),
     /// Many teams accept the problem. Reports show it last, and suggest a line for `squall.yaml` to accept it.
     OftenIntended,
+    /// The rule only notes an outage that no manifest can avoid. A change that makes the outage much longer gets advice.
+    NotesOutage,
+    /// The problem only delays the effect of a change. It breaks no version, and it is no reason to stop a revert.
+    OnlyDelays,
     /// A finding is about all failed requests of a check, even if other findings already explain some of the failures.
     CountsAllLosses,
     /// A finding from a check matters only if the workload serves requests.
@@ -141,6 +145,14 @@ pub enum Property {
     },
     /// In version 1 of the baseline format, the rule's findings are listed as `never works`.
     NeverWorksInFormat1,
+}
+
+impl Harm {
+    /// Whether the harm stays until someone intervenes.
+    #[must_use]
+    pub fn is_lasting(self) -> bool {
+        self <= Self::StuckRelease
+    }
 }
 
 impl Declaration {

@@ -1,8 +1,6 @@
-//! The modes of `squall test` that start no cluster: `--explain`, `--export` and `--init`.
+//! The modes of `squall test` that start no cluster: `--explain` and `--export`.
 
 use std::collections::BTreeSet;
-use std::fs::File;
-use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Context, anyhow};
@@ -10,11 +8,9 @@ use squall_cluster::own_name;
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::boundary::Boundary;
-use squall_manifest_files::sources::{Request, Role, discover};
 use squall_manifest_files::target::Skipped;
 use squall_manifest_model::Model;
 use squall_manifest_test::plan::{self, Batch, Plan, Setup};
-use squall_manifest_test::project::{self, FILE_NAME};
 use squall_manifest_test::report::visible;
 use squall_manifest_test::{ASSUMPTIONS, Check, Neighbors, Rule, describe_application, manual, plan_application};
 use squall_objects::escape::shell_word;
@@ -163,25 +159,4 @@ pub fn report_left_out(models: &[Model], skipped: &[Skipped]) {
     for skipped in models.iter().flat_map(|model| &model.skipped).chain(skipped) {
         line_error(&visible(&format!("left out: {}: {}: {}", skipped.location, skipped.what, skipped.reason)));
     }
-}
-
-/// Writes a project file for the targets that `request` discovers.
-pub async fn init(mut request: Request) -> Result<(), Failure> {
-    if request.paths.is_empty() {
-        request.paths.push(".".into());
-    }
-    let found =
-        discover(std::slice::from_ref(&request), Role::New).await.map_err(|error| usage_error(format!("{error:#}")))?;
-    let mut file = File::create_new(FILE_NAME).map_err(|error| match error.kind() {
-        std::io::ErrorKind::AlreadyExists => {
-            usage_error(format!("{FILE_NAME} already exists; edit it, or remove it first"))
-        }
-        _ => usage_error(format!("creating {FILE_NAME}: {error}")),
-    })?;
-    let template = project::template(&request, &found.targets);
-    file.write_all(template.as_bytes()).map_err(|error| Failure::error(format!("writing {FILE_NAME}: {error}")))?;
-    found.targets.iter().for_each(|target| line(&visible(&format!("found {}", target.name))));
-    report_left_out(&[], &found.skipped);
-    line(&format!("wrote {FILE_NAME}; now run \"{} test\"", own_name()));
-    Ok(())
 }

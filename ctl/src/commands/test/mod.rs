@@ -1,6 +1,6 @@
 //! `squall test`: reads the flags and the project file, runs [`squall_manifest_test`], and chooses the exit code.
 //!
-//! The modules `environments`, `explain`, `fetch` and `read_cluster` implement the modes that do not start a cluster.
+//! The modules `environments`, `explain`, `fetch`, `init` and `read_cluster` implement the modes that start no cluster.
 //! `outputs` writes the result files, `old_version` and `live` find what a change is compared with, and `real_images` gets
 //! images.
 //! `watch` repeats a test, and `shards` splits it.
@@ -10,6 +10,7 @@ mod environments;
 mod explain;
 mod fetch;
 mod fixes;
+mod init;
 mod kept_runs;
 mod live;
 mod old_version;
@@ -26,6 +27,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kept_runs::RunDirectory;
+use old_version::Versions;
 use outputs::Outputs;
 use real_images::Shortfalls;
 use squall_ctl_core::cli::Global;
@@ -41,7 +43,10 @@ use squall_manifest_files::target::Skipped;
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
-use squall_manifest_test::{Cache, Check, Delivery, Edits, Neighbors, Options, Progress, SecretValues};
+use squall_manifest_test::{
+    Cache, Check, Delivery, Edits, FormerSettings, History, Neighbors, Options, Progress, SecretValues,
+};
+use watch::Inputs;
 
 use crate::cli::{FailOn, TestArgs, TestBackend};
 
@@ -51,6 +56,15 @@ const MAX_WORKLOADS: usize = 1_000;
 /// The exit code of a test without a verdict.
 const INCONCLUSIVE: u8 = 4;
 
+/// What a test is about, and what could not be loaded.
+struct Subject {
+    models: Vec<Model>,
+    history: Option<History>,
+    skipped: Vec<Skipped>,
+    files: FileUses,
+    shortfalls: Shortfalls,
+}
+
 /// Runs the command.
 pub async fn run(global: &Global, args: TestArgs) -> Result<(), Failure> {
     if args.backend == TestBackend::Processes {
@@ -59,12 +73,13 @@ pub async fn run(global: &Global, args: TestArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let working_directory =
         std::env::current_dir().map_err(|error| usage_error(format!("reading the working directory: {error}")))?;
-    let test = async || test(global, &args, &working_directory).await;
+    let inputs = Inputs::default();
+    let test = async || test(global, &args, &working_directory, &inputs).await;
     // Dropping the test stops its clusters and removes its directory.
     if args.watch {
         let boundary = request(&args, &working_directory).boundary;
         return tokio::select! {
-            result = watch::repeat(&args, &boundary, test) => result,
+            result = watch::repeat(&args, &boundary, &inputs, test) => result,
             _ = interruption.wait() => Ok(()),
         };
     }
@@ -74,14 +89,14 @@ pub async fn run(global: &Global, args: TestArgs) -> Result<(), Failure> {
     }
 }
 
-async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Result<(), Failure> {
+async fn test(global: &Global, args: &TestArgs, working_directory: &Path, inputs: &Inputs) -> Result<(), Failure> {
     let checks: Vec<Check> = Check::ALL.iter().copied().filter(|check| is_selected(args, *check)).collect();
     let request = request(args, working_directory);
     if args.read_cluster {
         return read_cluster::run(global, working_directory, &request.boundary).await;
     }
     if args.init {
-        return explain::init(request).await;
+        return init::run(request).await;
     }
     if let Some(text) = args.explain.as_deref().and_then(explain::rule_text) {
         text.lines().for_each(line);
@@ -108,7 +123,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path) -> Res
     if args.fetch {
         return fetch::run(args, request, &project, &repository).await;
     }
-    run_test(global, args, checks, &request, project, working_directory).await
+    run_test(global, args, checks, &request, project, working_directory, inputs).await
 }
 
 async fn run_test(
@@ -118,24 +133,31 @@ async fn run_test(
     request: &Request,
     project: Project,
     working_directory: &Path,
+    inputs: &Inputs,
 ) -> Result<(), Failure> {
     let outputs = Outputs::prepare(args, &request.boundary)?;
     let sharding = shards::open(args, &request.boundary)?;
     let repository = Repository::containing(working_directory);
-    let mut context = context(args, &project, working_directory)?;
-    let found = match args.change.from_cluster {
-        true => live::discover(global, project.requests(request, &repository), &mut context.cluster).await?,
+    let mut context = settings(args, &project, working_directory)?;
+    let Versions { mut found, former_project, mut history } = match args.change.from_cluster {
+        true => {
+            let found = live::discover(global, project.requests(request, &repository), &mut context.cluster).await?;
+            Versions { found, ..Versions::default() }
+        }
         false => old_version::discover(args, request, &project, &repository)
             .await
             .map_err(|error| usage_error(format!("{error:#}")))?,
     };
+    let definitions = project.requests(request, &repository).into_iter().flat_map(|it| it.shared.definitions.clone());
+    inputs.add(found.inputs.into_iter().chain(definitions).chain([project.directory.join(project::FILE_NAME)]));
     let mut models = Vec::new();
     for target in found.targets {
-        let mut model = Model::new(target, &context);
-        squall_manifest_test::attach_upgrade(&mut model, &context);
-        models.push(model);
+        models.push(squall_manifest_test::model_of(target, &context));
         // Yield so that a pending signal can be handled.
         tokio::task::yield_now().await;
+    }
+    if let Some((history, base)) = history.as_mut().zip(found.base.as_mut()) {
+        models = history.skip_broken(models, base, &context).await;
     }
     let workloads: usize = models.iter().map(|model| model.workloads.len()).sum();
     if workloads > MAX_WORKLOADS {
@@ -159,6 +181,9 @@ async fn run_test(
         (None, Some(directory)) => explain::export(directory, &checks, &models, &context, &request.boundary),
         (None, None) => {
             let shortfalls = real_images::attach(args, &project, found.base.as_ref(), &mut models).await?;
+            let former = former_project.map(|old| {
+                settings(args, &old, working_directory).map(|context| FormerSettings { context, ignores: old.ignore })
+            });
             let options = Options {
                 checks,
                 backend: backend(args.backend, &models)?,
@@ -176,8 +201,10 @@ async fn run_test(
                 secrets: SecretValues::of(&models, &assignments(args, project.requests(request, &repository))),
                 ignores: project.ignore,
                 base: found.base,
+                former: former.transpose()?,
             };
-            run_checks(models, &found.skipped, found.files, shortfalls, options, &outputs, &repository).await
+            let subject = Subject { models, history, skipped: found.skipped, files: found.files, shortfalls };
+            run_checks(subject, options, &outputs, &repository).await
         }
     }
 }
@@ -224,10 +251,7 @@ fn backend(requested: TestBackend, models: &[Model]) -> Result<Backend, Failure>
 }
 
 async fn run_checks(
-    models: Vec<Model>,
-    skipped: &[Skipped],
-    files: FileUses,
-    shortfalls: Shortfalls,
+    Subject { models, mut history, skipped, files, shortfalls }: Subject,
     options: Options,
     outputs: &Outputs<'_>,
     repository: &Repository,
@@ -243,12 +267,15 @@ async fn run_checks(
     for program in models.iter().flat_map(|model| &model.programs) {
         line_error(&visible(&format!("real program: {program}; use --process-images off to simulate it")));
     }
-    let mut outcome = squall_manifest_test::test(models, &options, progress::start(outputs.args)).await;
+    let mut outcome =
+        squall_manifest_test::test(models, &options, history.as_mut(), progress::start(outputs.args)).await;
     outcome.warnings.splice(0..0, shortfalls.warnings);
-    outcome.untested = shortfalls.untested;
+    outcome.untested.extend(shortfalls.untested);
+    outcome.allows_existing_gaps = outputs.args.change.allow_existing_gaps;
     outcome.files = files;
-    outputs.apply_baseline(&mut outcome, repository)?;
-    let mut report = Report::new(&outcome, skipped, repository);
+    outputs.apply_baseline(&mut outcome, repository).await?;
+    let mut report = Report::new(&outcome, &skipped, repository);
+    report.add_effects(&outcome, &options.secrets);
     let delivery = if outputs.args.diff { Delivery::Patch } else { Delivery::Files };
     let edits = Edits::find(&outcome, repository, outputs.started, &options.secrets, delivery).await;
     edits.add_to(&mut report);
@@ -308,7 +335,7 @@ fn request(args: &TestArgs, working_directory: &Path) -> Request {
     Request { boundary, ..request }
 }
 
-fn context(args: &TestArgs, project: &Project, working_directory: &Path) -> Result<Context, Failure> {
+fn settings(args: &TestArgs, project: &Project, working_directory: &Path) -> Result<Context, Failure> {
     let version = args.kube_version.as_ref().or(project.kube_version.as_ref());
     let directory = working_directory.join(&project.directory);
     Ok(Context {

@@ -7,10 +7,20 @@ use squall_ctl_core::output::line_error;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
 use squall_manifest_files::target::{Location, Skipped};
+use squall_manifest_test::History;
 use squall_manifest_test::project::{FILE_NAME, Project};
 use squall_manifest_test::report::visible;
 
 use crate::cli::{OldVersionArgs, TestArgs};
+
+/// The targets of a test, and what is known about their past.
+#[derive(Default)]
+pub struct Versions {
+    pub found: Discovery,
+    /// The old project file, if it may judge the same findings differently.
+    pub former_project: Option<Project>,
+    pub history: Option<History>,
+}
 
 /// Returns whether the old version is one installation of a chart, which has no counterpart for other values files.
 pub fn is_one_installation(args: &OldVersionArgs) -> bool {
@@ -24,7 +34,7 @@ pub async fn discover(
     flags: &Request,
     project: &Project,
     repository: &Repository,
-) -> anyhow::Result<Discovery> {
+) -> anyhow::Result<Versions> {
     let args = &test.change;
     let (requests, boundary) = (project.requests(flags, repository), &flags.boundary);
     let tree = if let Some(revision) = &args.base {
@@ -36,7 +46,7 @@ pub async fn discover(
     } else if !args.from_values.is_empty() || !args.from_set.is_empty() {
         OldTree::same_files(boundary)
     } else {
-        return sources::discover(&requests, Role::Only).await;
+        return Ok(Versions { found: sources::discover(&requests, Role::Only).await?, ..Versions::default() });
     };
     let earlier = project.read_old(&tree);
     if test.fetch && (args.base.is_some() || !args.from.is_empty()) {
@@ -50,7 +60,7 @@ pub async fn discover(
         line_error(&visible(&format!("warning: {error:#}; both versions use the current project file")));
         project.clone()
     });
-    let mut project = project.clone();
+    let (current, mut project) = (project, project.clone());
     let (old_project, dropped) = project.pair_with(&earlier);
     let mut old_requests = tree.relocate(old_project.requests(flags, repository));
     for request in &mut old_requests {
@@ -59,7 +69,8 @@ pub async fn discover(
         }
         request.helm.set.extend(args.from_set.iter().cloned());
     }
-    let old = OldVersion { tree, requests: old_requests, earlier_requests: earlier.requests(flags, repository) };
+    let old =
+        OldVersion { tree, requests: old_requests, earlier_requests: earlier.requests(flags, repository), only: None };
     let mut found = sources::compare(project.requests(flags, repository), old).await?;
     if let Some(base) = &mut found.base {
         let location = Location { file: project.directory.join(FILE_NAME).display().to_string(), line: 1 };
@@ -74,5 +85,6 @@ pub async fn discover(
             reason: "both versions get the new setting; to see its effect, test without an old version".to_owned(),
         }));
     }
-    Ok(found)
+    let history = History::of(&found, current, flags, repository).filter(|_| !is_one_installation(args));
+    Ok(Versions { found, history, former_project: current.judges_differently(&earlier).then_some(earlier) })
 }

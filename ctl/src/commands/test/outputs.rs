@@ -6,8 +6,9 @@ use std::time::SystemTime;
 
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{line_error, status, text};
-use squall_manifest_files::boundary::Boundary;
+use squall_manifest_files::boundary::{Boundary, resolve};
 use squall_manifest_files::repository::Repository;
+use squall_manifest_files::sources::Git;
 use squall_manifest_test::report::{self, Report, Terminal};
 use squall_manifest_test::{Baseline, Outcome};
 
@@ -63,9 +64,17 @@ impl<'a> Outputs<'a> {
 
     /// Marks the findings that the baseline file lists as known. If the file does not exist, creates it from the
     /// current findings, unless the test is incomplete or is about a change.
-    pub fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
+    pub async fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
         match (&self.baseline, &self.args.baseline) {
-            (Some(baseline), _) => baseline.apply(outcome, repository),
+            (Some(baseline), Some(path)) => match old_baseline(path, outcome).await {
+                Ok(Some(old)) => baseline.apply_edited(&old, outcome, repository),
+                result => {
+                    outcome
+                        .untested
+                        .extend(result.err().map(|error| format!("the change to {} ({error:#})", path.display())));
+                    baseline.apply(outcome, repository);
+                }
+            },
             (None, Some(path)) if outcome.base.is_some() => line_error(&format!(
                 "warning: the baseline {} does not exist, so it accepts nothing; to create it, test without an old version",
                 path.display()
@@ -79,7 +88,7 @@ impl<'a> Outputs<'a> {
             (None, Some(path)) => {
                 line_error(&format!("{} was not written, because the test is incomplete", path.display()));
             }
-            (None, None) => {}
+            (_, None) => {}
         }
         Ok(())
     }
@@ -122,6 +131,13 @@ impl<'a> Outputs<'a> {
         destination::write(path, contents, readers, self.boundary)
             .map_err(|error| usage_error(format!("writing {}: {error}", path.display())).with_code(INCONCLUSIVE))
     }
+}
+
+/// Returns the baseline at the base revision, if the tested change edits it.
+async fn old_baseline(path: &Path, outcome: &Outcome) -> anyhow::Result<Option<Baseline>> {
+    let base = outcome.base.as_ref().filter(|base| base.changed_files.contains(&resolve(path)));
+    let Some(commit) = base.and_then(|base| base.commit.as_ref()) else { return Ok(None) };
+    Baseline::parse(&Git::containing(path)?.text_at(commit, path).await?).map(Some).map_err(anyhow::Error::msg)
 }
 
 /// Returns what standard output can show. It follows the conventions `NO_COLOR`, `CLICOLOR_FORCE` and `COLUMNS`.

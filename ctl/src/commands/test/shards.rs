@@ -35,7 +35,7 @@ pub async fn run(shard: Shard, models: Vec<Model>, options: Options) -> Result<(
     let models = select_shard(models, shard.number % shard.total, shard.total);
     // The merge may write an HTML report.
     let options = Options { keeps_timelines: true, announces_errors: false, ..options };
-    let outcome = squall_manifest_test::test(models, &options, progress::print).await;
+    let outcome = squall_manifest_test::test(models, &options, None, progress::print).await;
     outcome.warnings.iter().for_each(|warning| line_error(&visible(&format!("warning: {warning}"))));
     let (Shard { number, total }, own) = (shard, outcome.targets.len());
     line(&format!("shard {number}/{total} has simulated {own} of {all} targets; --merge gives the verdict"));

@@ -88,3 +88,8 @@ fn remote_sources_are_fetched() {
         run_cases("fetch.sh");
     }
 }
+
+#[test]
+fn change_answers_only_for_what_it_makes_worse() {
+    run_cases("verdicts.sh");
+}

@@ -20,6 +20,7 @@ mod old_versions;
 mod placement;
 mod pod_faults;
 mod renaming;
+mod repairs;
 mod repositories;
 mod run_cache;
 pub mod secrets;

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 use squall_manifest_files::target::{Target, may_share_cluster};
-use squall_manifest_model::{Details, items, text};
+use squall_manifest_model::{Details, Model, Workload, items, text};
 use squall_objects::hosts::{Hosts, is_misspelling};
 use squall_objects::{ObjectId, Usage, pod_references};
 use squall_workload::program::data::claim_templates;
@@ -32,6 +32,8 @@ pub struct Neighbors {
     definers: BTreeMap<ObjectId, BTreeSet<String>>,
     /// The environment of each target that has one.
     environments: BTreeMap<String, String>,
+    /// The names of the targets that have borrowed each Service, in order to call it.
+    callers: BTreeMap<ObjectId, BTreeSet<String>>,
 }
 
 /// A reference to an object that must exist.
@@ -47,11 +49,22 @@ impl Neighbors {
         let mut neighbors = Self::default();
         for target in targets {
             neighbors.environments.extend(target.environment.clone().map(|it| (target.name.clone(), it)));
+            for callee in target.documents.iter().filter(|document| document.is_callee()) {
+                neighbors.callers.entry(callee.id("")).or_default().insert(target.name.clone());
+            }
             for id in target.own_documents().map(|document| document.id(&target.namespace)) {
                 neighbors.definers.entry(id).or_default().insert(target.name.clone());
             }
         }
         neighbors
+    }
+
+    /// Returns whether another target of the same environment calls a Service of `workload`.
+    #[must_use]
+    pub fn may_call(&self, model: &Model, workload: &Workload) -> bool {
+        let callers =
+            workload.services.iter().filter_map(|index| self.callers.get(&model.services[*index].object.id()));
+        callers.flatten().any(|name| may_share_cluster(self.environments.get(name), model.target.environment.as_ref()))
     }
 
     /// Returns whether another target has a network policy that may apply to the pods of `release`.

@@ -7,3 +7,5 @@ mod cache;
 mod session;
 
 pub use session::{Download, Downloads, Item, MAX_DOWNLOAD_BYTES};
+
+pub use session::NOT_CACHED;

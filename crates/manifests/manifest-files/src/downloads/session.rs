@@ -12,6 +12,8 @@ use tokio::time::{Instant, timeout_at};
 
 use super::cache;
 
+/// Why a download fails in an offline test.
+pub const NOT_CACHED: &str = "--offline is set, and it is not in the cache; run with --fetch first";
 /// The maximum size of one download.
 pub const MAX_DOWNLOAD_BYTES: u64 = 256 << 20;
 /// The timeout for one download.
@@ -114,7 +116,7 @@ impl Downloads {
     fn permit(&self, source: &str, is_offline: bool) -> anyhow::Result<()> {
         match &*self.mode.lock() {
             Mode::Testing if is_offline => {
-                bail!("--offline is set, and it is not in the cache; run with --fetch first")
+                bail!(NOT_CACHED)
             }
             Mode::Testing | Mode::Fetching => {}
             Mode::Restricted(allowed) => ensure!(

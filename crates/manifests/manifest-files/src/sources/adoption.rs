@@ -102,7 +102,7 @@ fn read_all(
     own_sources: &HashSet<String>,
     naming: Naming<'_>,
 ) -> Vec<(Place, Adoptee)> {
-    let catalog = Catalog::new(&version.targets);
+    let catalog = Catalog::new(&version.targets, &version.remotes);
     let mut all = Vec::new();
     for group in places.chunk_by(|one, other| one.target == other.target) {
         let target = &version.targets[group[0].target];

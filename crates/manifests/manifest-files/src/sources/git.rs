@@ -4,6 +4,7 @@
 use std::collections::HashSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
 
@@ -52,6 +53,9 @@ struct TreeEntry<'a> {
 
 impl Git {
     /// Finds the repository that contains a path.
+    ///
+    /// # Errors
+    /// If there is none.
     pub fn containing(path: &Path) -> anyhow::Result<Self> {
         let root = paths::absolute(path).ancestors().find(|it| it.join(".git").exists()).map(Path::to_owned);
         let describe = || format!("{} is not in a git repository; use --from to compare two paths", path.display());
@@ -59,7 +63,7 @@ impl Git {
     }
 
     /// Returns the commit at which `HEAD` branched off from a revision.
-    pub async fn merge_base(&self, revision: &str) -> anyhow::Result<String> {
+    pub(crate) async fn merge_base(&self, revision: &str) -> anyhow::Result<String> {
         ensure!(!revision.is_empty() && !revision.starts_with('-'), "{revision:?} is not a git revision");
         let is_shallow = self.run(&["rev-parse", "--is-shallow-repository"]).await?.trim() == "true";
         let Ok(commit) = self.run(&["rev-parse", "--verify", &format!("{revision}^{{commit}}")]).await else {
@@ -78,21 +82,66 @@ impl Git {
         }
     }
 
+    /// Returns up to `count` commits with an earlier state of `paths`, the nearest to `commit` first. Each is the parent of a
+    /// commit that changed the paths no more than `age` before `commit`.
+    ///
+    /// # Errors
+    /// If git fails.
+    pub async fn earlier_states(
+        &self,
+        commit: &str,
+        paths: &[PathBuf],
+        count: usize,
+        age: Duration,
+    ) -> anyhow::Result<Vec<String>> {
+        let line = self.run(&["rev-list", "--timestamp", "-1", commit]).await?;
+        let time: u64 = line.split(' ').next().unwrap_or_default().parse().context("reading the time of a commit")?;
+        let limits = [format!("--max-count={count}"), format!("--max-age={}", time.saturating_sub(age.as_secs()))];
+        let command = self.command().args(["--literal-pathspecs", "rev-list", "--first-parent", "--format=%P"]);
+        let paths = paths.iter().filter_map(|path| self.relative(path)).take(PATHS_PER_COMMAND);
+        let listing = command.args(limits).args([commit, "--"]).args(paths).output().await?;
+        let parents = listing.lines().filter_map(|line| line.split_whitespace().next());
+        Ok(parents.filter(|word| *word != "commit").map(str::to_owned).collect())
+    }
+
+    /// Returns the text of a file at a commit, which is empty if the commit lacks the file.
+    ///
+    /// # Errors
+    /// If git fails.
+    pub async fn text_at(&self, commit: &str, file: &Path) -> anyhow::Result<String> {
+        let file = self.relative(file).context("the file is outside the repository")?;
+        let listing = self.command().args(["ls-tree", commit, "--"]).arg(file).output().await?;
+        match TreeEntry::parse(&listing) {
+            Some(entry) => self.run(&["cat-file", "blob", entry.object]).await,
+            None => Ok(String::new()),
+        }
+    }
+
+    fn relative(&self, path: &Path) -> Option<PathBuf> {
+        Some(Path::new(".").join(boundary::resolve(path).strip_prefix(boundary::resolve(&self.root)).ok()?))
+    }
+
     /// Returns the absolute paths of the files and directories that git ignores.
-    pub async fn ignored(&self) -> anyhow::Result<HashSet<PathBuf>> {
+    pub(crate) async fn ignored(&self) -> anyhow::Result<HashSet<PathBuf>> {
         let listing =
             self.run(&["ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory"]).await?;
         Ok(listing.split_terminator('\0').map(|path| self.root.join(path)).collect())
     }
 
+    /// Returns the [names](repository_name) of the repositories that the remotes point to.
+    pub(crate) async fn remotes(&self) -> anyhow::Result<HashSet<String>> {
+        let listing = self.run(&["remote", "--verbose"]).await?;
+        Ok(listing.lines().filter_map(|line| line.split_whitespace().nth(1)).map(repository_name).collect())
+    }
+
     /// Returns whether anything was ever added to the repository.
-    pub fn has_index(&self) -> bool {
+    pub(crate) fn has_index(&self) -> bool {
         let directory = self.root.join(".git");
         directory.is_file() || directory.join("index").exists()
     }
 
     /// Returns the canonical paths of the files that git tracks although they match `.gitignore`.
-    pub async fn tracked_but_ignored(&self) -> anyhow::Result<Vec<PathBuf>> {
+    pub(crate) async fn tracked_but_ignored(&self) -> anyhow::Result<Vec<PathBuf>> {
         let arguments = ["ls-files", "-z", "--cached", "--ignored", "--exclude-per-directory=.gitignore"];
         let root = boundary::resolve(&self.root);
         Ok(self.run(&arguments).await?.split_terminator('\0').map(|path| root.join(path)).collect())
@@ -100,7 +149,7 @@ impl Git {
 
     /// Returns the absolute paths of the files that were added, changed or deleted since a commit. This includes
     /// uncommitted changes.
-    pub async fn touched_since(&self, commit: &str) -> anyhow::Result<HashSet<PathBuf>> {
+    pub(crate) async fn touched_since(&self, commit: &str) -> anyhow::Result<HashSet<PathBuf>> {
         let committed = self.run(&["diff-tree", "-r", "-z", "--name-only", "--no-renames", commit, "HEAD"]).await?;
         // Use `git status`: unlike `git diff`, it does not write to the index if `GIT_OPTIONAL_LOCKS` is 0.
         let status =
@@ -111,7 +160,7 @@ impl Git {
     }
 
     /// Returns the files that were moved between a commit and the index.
-    pub async fn renames_since(&self, commit: &str) -> anyhow::Result<Vec<Rename>> {
+    pub(crate) async fn renames_since(&self, commit: &str) -> anyhow::Result<Vec<Rename>> {
         let arguments = ["diff-index", "--cached", "-z", "--name-status", "--find-renames", "--diff-filter=R", commit];
         let listing = self.run(&arguments).await?;
         let fields: Vec<&str> = listing.split_terminator('\0').collect();
@@ -121,7 +170,7 @@ impl Git {
 
     /// Exports a commit to `destination`. Writes only the files that can affect manifests. `named` has the absolute
     /// paths of further files to export.
-    pub async fn export(
+    pub(crate) async fn export(
         &self,
         commit: &str,
         named: &HashSet<PathBuf>,
@@ -213,4 +262,9 @@ impl<'a> TreeEntry<'a> {
             || name.contains("values")
             || self.path.ancestors().any(|ancestor| wanted.contains(ancestor))
     }
+}
+
+/// Returns the last part of a repository's URL, which is the same for every protocol, fork and mirror.
+pub fn repository_name(url: &str) -> String {
+    url.trim_end_matches('/').trim_end_matches(".git").rsplit('/').next().unwrap_or_default().to_lowercase()
 }

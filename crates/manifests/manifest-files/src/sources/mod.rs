@@ -55,6 +55,7 @@ mod workspace;
 pub(crate) mod tests;
 
 pub use discovery::{Deployed, Environments, boundary, discover, environments, learn_sources};
+pub use git::Git;
 pub use helm::{ChartParts, check_values_source};
 pub use kustomize::OverlayFiles;
 pub use old::{OldTree, OldVersion, compare};

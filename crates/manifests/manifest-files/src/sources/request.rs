@@ -1,7 +1,7 @@
 //! The input and the result of [`discover`](super::discover), which finds the [`Target`]s to test. A target is a set of
 //! objects that are deployed together.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -99,6 +99,8 @@ pub struct Discovery {
     /// What became of each file that looks like a manifest. When two versions are compared, this lists the changed
     /// files instead.
     pub files: FileUses,
+    /// Every file that the targets were read from, and the directories in which commands ran.
+    pub inputs: BTreeSet<PathBuf>,
     /// What the targets were compared with; `None` if there is only one version.
     pub base: Option<Base>,
     /// The temporary files that the targets refer to. The workspace must be kept until the test ends.

@@ -62,7 +62,7 @@ impl Rounds<'_> {
 
     /// Returns the owners whose references are all resolved, and the jobs that may define what the others refer to.
     fn sort_out(&mut self, version: &Version, places: &[Place]) -> (Vec<Place>, HashSet<String>) {
-        let catalog = Catalog::new(&version.targets);
+        let catalog = Catalog::new(&version.targets, &version.remotes);
         let (mut ready, mut wanted) = (Vec::new(), HashSet::new());
         for group in places.chunk_by(|one, other| one.target == other.target) {
             let target = &version.targets[group[0].target];

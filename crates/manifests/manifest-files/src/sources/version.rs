@@ -47,6 +47,8 @@ pub struct Version {
     /// What nothing deploys; `None` until all owners of this repository's files are known.
     pub undeployed: Option<Undeployed>,
     pub settings: Arc<SharedSettings>,
+    /// The names of the repositories that the checkout's git remotes point to.
+    pub remotes: HashSet<String>,
     fingerprints: Fingerprints,
     names: HashSet<String>,
 }
@@ -114,6 +116,12 @@ impl Version {
     /// Lists the targets of the requests, without rendering anything.
     pub async fn list(requests: &[Request], naming: Naming<'_>) -> anyhow::Result<Self> {
         let mut version = Self::default();
+        if let Some(git) =
+            requests.iter().filter(|it| !it.is_tracked).flat_map(|it| &it.paths).find_map(|it| Git::containing(it).ok())
+        {
+            // Without git, the paths of a source decide whether it is this repository.
+            version.remotes = git.remotes().await.unwrap_or_default();
+        }
         for request in requests {
             let request = Arc::new(request.clone());
             let shared = Arc::clone(&request);
@@ -385,6 +393,8 @@ impl Version {
         }
         self.skipped.extend(self.unrendered.into_values());
         self.skipped.order_by_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
-        Discovery { targets: self.targets, skipped: self.skipped, files: self.files, base, workspace }
+        let inputs = self.records.values().flat_map(|record| record.files().chain(record.generator.clone()));
+        let inputs = inputs.chain(self.found.plain_files.into_values()).collect();
+        Discovery { targets: self.targets, skipped: self.skipped, files: self.files, inputs, base, workspace }
     }
 }

@@ -20,7 +20,7 @@ use squall_referee::evidence::{Blocker, CauseKind, Obstacle};
 
 use crate::check::Check;
 pub use crate::plan::ClientKind;
-use crate::plan::has_impossible_request;
+use crate::plan::{edge_rate, has_impossible_request};
 
 /// The observed behavior of one workload, across one or more runs.
 #[derive(Debug, Clone, Default)]
@@ -222,10 +222,19 @@ impl Behavior {
 }
 
 impl Observation {
-    /// Returns the number of failed requests divided by the requests per second.
+    /// Returns the number of failed requests divided by the requests per second, at the Service or through the edge, whichever
+    /// is more.
     #[must_use]
-    pub fn downtime(&self) -> Duration {
-        Duration::from_secs(self.lost() as u64) / self.rate.max(1)
+    pub fn downtime(&self, check: Check) -> Duration {
+        let through_edge =
+            Duration::from_secs(self.edge().map_or(0, ClientObservation::avoidable) as u64) / edge_rate(check);
+        through_edge.max(Duration::from_secs(self.lost() as u64) / self.rate.max(1))
+    }
+
+    /// Returns the requests through the ingress controller or load balancer, if the check sent any.
+    #[must_use]
+    pub fn edge(&self) -> Option<&ClientObservation> {
+        self.clients.get(&ClientKind::Edge).filter(|edge| edge.requests > 0)
     }
 
     /// Whether an upgrade or a rollback left the workload down.

@@ -75,7 +75,7 @@ pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResul
         let serving_after = arm.load.as_ref().map(|load| load.from.saturating_sub(waited));
         let mut own = WorkloadResult { start_failure: None, serving_after, observation };
         if let Some(problem) = &arm.stopped {
-            own.start_failure = start_failure(workload, workload_arm, arm).filter(|_| is_reliable);
+            own.start_failure = start_failure(workload, plan.check, workload_arm, arm).filter(|_| is_reliable);
             if own.start_failure.is_none() {
                 result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
             }
@@ -126,12 +126,21 @@ fn unexpected_hook_failure(model: &Model, plan: &Plan, record: &Record) -> Optio
 }
 
 /// Returns why a workload did not start. Returns `None` if neither its manifests nor its program can be to blame.
-fn start_failure(workload: &Workload, workload_arm: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
+fn start_failure(
+    workload: &Workload,
+    check: Check,
+    workload_arm: &WorkloadArm,
+    arm: &ArmRecord,
+) -> Option<StartFailure> {
     let last = arm.steps.last().filter(|_| arm.steps.len() <= workload_arm.setup_steps)?;
     let is_real = workload.is_real();
     match &last.obstacle {
         Some(obstacle) => (is_real || obstacle.blocker.is_some()).then(|| StartFailure::NotReady(obstacle.clone())),
-        None => arm.stopped.as_ref().filter(|_| is_real).map(|problem| StartFailure::NoResponse(problem.text.clone())),
+        None => arm
+            .stopped
+            .as_ref()
+            .filter(|_| is_real || check.has_two_versions())
+            .map(|problem| StartFailure::NoResponse(problem.text.clone())),
     }
 }
 

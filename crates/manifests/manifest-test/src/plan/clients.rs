@@ -14,7 +14,7 @@ use squall_lab::scenario::{Arm, Await, Condition, Connections, Load, Port, Proto
 use squall_manifest_model::{Edge, MAX_GRPC_STATUS, Model, Role, Shutdown, Workload};
 
 use super::batch::Batch;
-use super::rates::{RATE, REDUCED_RATE};
+use super::rates::{REDUCED_RATE, edge_rate};
 use super::size::tested_replicas;
 use super::step::{DEPLOYED, STARTED, arm, barrier, barrier_after_workload, pause, rolled_out, started, wait};
 use super::timing::{self, MAX_DELAY};
@@ -253,7 +253,7 @@ fn kept_load(workload: &Workload, protocol: Protocol, base: Load) -> Load {
 }
 
 fn edge_load(model: &Model, workload: &Workload, edge: &Edge, check: Check, base: Load) -> Load {
-    let rate = if check == Check::Rollout { RATE } else { REDUCED_RATE };
+    let rate = edge_rate(check);
     // Request the route's path, which is certain to match. A real program gets the user's `traffic.path` instead,
     // provided that the route matches it too.
     let stated = workload.facts.traffic.path.as_ref().filter(|_| workload.is_real());

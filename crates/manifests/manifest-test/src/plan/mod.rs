@@ -67,6 +67,7 @@ pub use measurement::MeasurementPlan;
 pub use neighbors::may_avoid_each_other;
 pub use placement::has_impossible_request;
 pub use pods::WORKLOAD_ANNOTATION;
+pub(crate) use rates::edge_rate;
 pub use scenario::Plan;
 pub use setup::{Setup, Variant};
 pub use shape::{ShapeFinder, has_shapes};

@@ -32,3 +32,8 @@ pub fn rate(model: &Model, check: Check) -> u32 {
         REDUCED_RATE
     }
 }
+
+/// Returns the requests per second through the ingress controller or load balancer.
+pub const fn edge_rate(check: Check) -> u32 {
+    if matches!(check, Check::Rollout) { RATE } else { REDUCED_RATE }
+}

@@ -1,24 +1,28 @@
-//! The project file that `squall test --init` writes.
+//! What `squall test --init` proposes: a project file and a workflow.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde_json::Value;
 use squall_manifest_files::inline_yaml::to_inline_yaml;
 use squall_manifest_files::sources::Request;
-use squall_manifest_files::target::{Input, Target};
-use squall_manifest_model::{Context, Model, Workload};
+use squall_manifest_files::target::{Input, Skipped, Target};
+use squall_manifest_model::{Model, Workload};
 use squall_objects::escape::visible;
 
-/// Returns the text of a new project file with the settings of `request`. Each chart in `targets` gets its own entry.
+use crate::phrases::count;
+
+/// A GitHub workflow that tests each pull request.
+pub const WORKFLOW: &str = include_str!("workflow.yaml");
+
+/// Returns the text of a new project file with the settings of `request`. Each chart in `models` gets its own entry.
 #[must_use]
-pub fn template(request: &Request, targets: &[Target]) -> String {
+pub fn template(request: &Request, models: &[Model]) -> String {
     let list = |items: Vec<String>| {
         items.iter().map(|item| to_inline_yaml(&item.as_str().into())).collect::<Vec<_>>().join(", ")
     };
     let quoted = |text: &str| to_inline_yaml(&text.into());
-    let charts: Vec<&Target> = targets
-        .iter()
+    let charts: Vec<&Target> = models.iter().map(|model| &model.target)
         .filter(|target| matches!(&target.input, Input::Chart(chart) if chart.release_object.is_none() && !chart.options.are_values_found))
         .collect();
     let paths = request.paths.iter().filter(|path| charts.iter().all(|chart| Path::new(&chart.name) != path.as_path()));
@@ -43,33 +47,78 @@ pub fn template(request: &Request, targets: &[Target]) -> String {
                 .then(|| format!("  apiVersions: [{}]\n", list(request.helm.api_versions.clone()))),
         );
     }
+    text.push_str(&environments(models));
     text.extend(request.helm.kube_version.iter().map(|version| format!("\nkubeVersion: {}\n", quoted(version))));
     text.push_str(&format!(
         "\n# Paths to leave out, as in .gitignore.\nexclude: [{}]\n",
         list(request.exclude.clone())
     ));
-    text + &availability(targets) + include_str!("template.yaml")
+    text + &availability(models) + include_str!("template.yaml")
 }
 
-/// Proposes entries for the key `availability`. They are commented out, because only the user knows which workloads may
-/// be down.
-fn availability(targets: &[Target]) -> String {
-    let models = Vec::from_iter(targets.iter().map(|target| Model::new(target.clone(), &Context::default())));
-    let proposal = |reason: &str, setting: &str, is_selected: fn(&Workload) -> bool| {
+/// Says what share of the deployed workloads can be tested. Whatever cannot be rendered counts as one workload.
+#[must_use]
+pub fn coverage(models: &[Model], unrendered: &[Skipped]) -> String {
+    let testable: usize = models.iter().map(|model| model.workloads.len()).sum();
+    let is_running = |model: &Model, skipped: &Skipped| {
+        let mut documents = model.target.own_documents().filter(|it| it.title() == skipped.what);
+        documents.all(|it| !["CronJob", "Job", "Pod"].contains(&it.kind()) && it.replicas() != Some(0))
+    };
+    let skipped = models.iter().flat_map(|model| model.skipped.iter().filter(move |it| is_running(model, it))).count();
+    let unknown = unrendered.len() + models.iter().filter(|model| !model.target.errors.is_empty()).count();
+    let all = testable + skipped + unknown;
+    let Some(percent) = (testable * 100).checked_div(all) else { return "no workloads were found".to_owned() };
+    let note = (unknown > 0)
+        .then(|| format!(", counting {} that cannot be rendered as one workload each", count(unknown, "part")));
+    format!("{testable} of {} can be tested ({percent}%){}", count(all, "deployed workload"), note.unwrap_or_default())
+}
+
+/// Lists the known environments, and proposes one for the overlays that have the same directory name. The proposals are
+/// commented out, because a name is no evidence.
+fn environments(models: &[Model]) -> String {
+    let known = BTreeSet::from_iter(models.iter().filter_map(|model| model.target.environment.as_deref()));
+    let mut text = String::from_iter(
+        known.iter().map(|name| format!("# Found the environment {}, which needs no entry.\n", visible(name))),
+    );
+    let mut groups: BTreeMap<_, Vec<&Path>> = BTreeMap::new();
+    for target in models.iter().map(|model| &model.target).filter(|it| it.environment.is_none() && it.owners.is_empty())
+    {
+        if let Input::Overlay(directory) = &target.input {
+            groups.entry(directory.file_name().unwrap_or_default()).or_default().push(directory);
+        }
+    }
+    let quoted = |path: &Path| visible(&to_inline_yaml(&path.to_string_lossy().into()));
+    for (name, directories) in groups.into_iter().filter(|(_, all)| all.len() > 1) {
+        text.push_str("# Uncomment these entries if they are deployed to one cluster.\n");
+        text.extend(
+            directories
+                .iter()
+                .map(|it| format!("#- {{path: {}, environment: {}}}\n", quoted(it), quoted(name.as_ref()))),
+        );
+    }
+    text
+}
+
+/// Proposes entries for the key `availability`. A team that runs a single pod already lives with its downtime, so that is
+/// accepted, unless another target runs the same workload with more pods.
+fn availability(models: &[Model]) -> String {
+    let names = |is_selected: fn(&Workload) -> bool| {
         let workloads =
             models.iter().flat_map(|model| &model.workloads).filter(|it| it.entry.is_some() && is_selected(it));
-        let lines = BTreeSet::from_iter(workloads.map(|it| format!("#  - {}\n", visible(&it.qualified_name()))));
-        (!lines.is_empty()).then(|| format!("#- {setting}   # {reason}\n#  workloads:\n{}", String::from_iter(lines)))
+        BTreeSet::from_iter(workloads.map(|it| visible(&to_inline_yaml(&it.qualified_name().into()))))
     };
-    let proposals = [
-        proposal("one pod each, and no route from outside", "mayBeDown: true", |it| {
-            it.has_one_pod() && !it.is_exposed()
-        }),
-        proposal("one pod each, but users reach them", "mayBeDown: true", |it| it.has_one_pod() && it.is_exposed()),
-        proposal("several pods each", "maxDowntime: {rollout: 0s, drain: 0s, nodeFailure: 30s}", |it| {
-            !it.has_one_pod()
-        }),
+    let replicated = names(|it| !it.has_one_pod());
+    let exposed = &names(Workload::is_exposed) - &replicated;
+    let internal = &(&names(|_| true) - &replicated) - &exposed;
+    let entries = [
+        ("", "mayBeDown: true   # one pod each, and no route from outside", internal),
+        ("", "mayBeDown: true   # one pod each, but users reach them", exposed),
+        ("#", "maxDowntime: {rollout: 0s, drain: 0s, nodeFailure: 30s}   # several pods each", replicated),
     ];
-    let heading = "\n# How much downtime each workload may have. Uncomment the proposals that you agree with.\n";
-    format!("{heading}availability:\n{}", String::from_iter(proposals.into_iter().flatten()))
+    let mut text = "\n# How much downtime each workload may have. Remove a workload to have its downtime reported.\navailability:\n".to_owned();
+    for (prefix, setting, names) in entries.into_iter().filter(|(.., names)| !names.is_empty()) {
+        text.push_str(&format!("{prefix}- {setting}\n{prefix}  workloads:\n"));
+        text.extend(names.iter().map(|name| format!("{prefix}  - {name}\n")));
+    }
+    text
 }

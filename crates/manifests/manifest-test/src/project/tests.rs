@@ -20,7 +20,12 @@ fn template_round_trips_the_request() {
     };
     let request = Request { paths: vec![".".into()], helm, ..Request::default() };
     let chart = Target { name: "charts/web".into(), input: Input::Chart(Box::default()), ..Target::default() };
-    let project = Project::parse(&template(&request, &[chart]), FILE_NAME).unwrap().unwrap();
+    let project = Project::parse(
+        &template(&request, &[Model::new(chart, &squall_manifest_model::Context::default())]),
+        FILE_NAME,
+    )
+    .unwrap()
+    .unwrap();
     let [root, chart] = project.targets.as_slice() else { panic!("{project:?}") };
     assert_eq!((root.path.to_str(), chart.path.to_str()), (Some("."), Some("charts/web")));
     assert_eq!((&chart.values, &chart.set), (&request.helm.values, &request.helm.set));
@@ -74,7 +79,7 @@ fn error_names_the_key_and_no_type_of_the_parser() {
 #[test]
 fn proposed_availability_selects_its_workloads_once_uncommented() {
     let model = crate::fixtures::model(crate::fixtures::GOOD);
-    let text = template(&Request::default(), std::slice::from_ref(&model.target));
+    let text = template(&Request::default(), std::slice::from_ref(&model));
     let entries = |text: &str| Project::parse(text, FILE_NAME).unwrap().unwrap().availability;
     assert!(entries(&text).is_empty());
     let uncommented = entries(&text.replace("\n#-", "\n-").replace("\n#  ", "\n  "));

@@ -9,15 +9,12 @@ use super::containers;
 use super::data::{EditReport, FindingReport, FindingStatus, FixReport, Report, Verdict};
 use super::omission::merged;
 use super::page::{BOLD, CYAN, GREEN, PLAIN, Page, RED, Terminal, YELLOW};
-use super::phrases::{first_few, first_of};
-use super::problem::{Problem, problems, rank};
-use crate::finding::Severity;
-use crate::rule::Harm;
+use super::problem::{MAX_OCCURRENCES, Problem, problems, rank};
+use crate::finding::{Severity, Standing};
+use crate::phrases::{first_few, first_of};
 
 /// The width of the labels below a headline.
 const LABEL_WIDTH: usize = 9;
-/// The maximum number of names in a problem's `also in` line.
-const MAX_OCCURRENCES: usize = 24;
 
 /// Returns the short text report. It has only what the user has to act on.
 #[must_use]
@@ -43,7 +40,8 @@ pub fn brief(report: &Report, terminal: Terminal) -> String {
         container.log.iter().for_each(|line| page.line(&format!("  | {line}")));
     }
     merged(&report.untested, &report.omissions).iter().for_each(|text| remark(&mut page, YELLOW, "NOT TESTED", text));
-    report.warnings.iter().for_each(|text| remark(&mut page, YELLOW, "WARNING", text));
+    report.all_warnings().iter().for_each(|text| remark(&mut page, YELLOW, "WARNING", text));
+    report.fixed().iter().for_each(|text| remark(&mut page, GREEN, "FIXED", text));
     existing_errors(&mut page, report);
     advice_line(&mut page, report, &advice);
     page.finish()
@@ -57,6 +55,10 @@ pub fn next_step(report: &Report, terminal: Terminal) -> String {
     let has_advice = report.findings.iter().any(|it| it.is_open() && it.severity == Severity::Advice);
     if fixes.flat_map(|fix| &fix.edits).any(|edit| edit.diff.is_some()) {
         page.sentence("Run with --diff to see every verified fix, or with --fix to apply them.", 0);
+    } else if report.verdict == Verdict::Inconclusive
+        && report.change.as_ref().is_some_and(|it| !it.untested.is_empty() && it.untested == it.existing_gaps)
+    {
+        page.sentence("The old version has the same gaps. To let such a change pass, add --allow-existing-gaps.", 0);
     } else if !has_advice && report.verdict != Verdict::Pass {
         page.sentence("Run with --verbose to see the checks and the assumptions.", 0);
     }
@@ -83,7 +85,7 @@ fn error(page: &mut Page, problem: &Problem<'_>, earlier: &[Problem<'_>]) {
     remedy(page, finding);
     problem.consequence_sentences(earlier).iter().for_each(|sentence| field(page, "related", sentence));
     if let Some(line) = problem.accepting_line() {
-        field(page, "accept", "if brief downtime is fine, add this to squall.yaml:");
+        field(page, "accept", "if this downtime is fine, add this to squall.yaml:");
         page.sentence(&format!("{:LABEL_WIDTH$}  {}", "", page.styled(GREEN, &line)), LABEL_WIDTH + 4);
     }
 }
@@ -155,8 +157,12 @@ fn existing_errors(page: &mut Page, report: &Report) {
     let is_existing = |it: &&FindingReport| it.status == FindingStatus::Existing && it.severity == Severity::Error;
     let mut errors = Vec::from_iter(report.findings.iter().filter(is_existing));
     errors.order_by_key(|finding| rank(finding));
-    if !errors.is_empty() {
-        remark(page, YELLOW, "EXISTING", &outline(errors, |_| true));
+    let (uncovered, existing): (Vec<_>, Vec<_>) =
+        errors.into_iter().partition(|it| it.standing == Some(Standing::Unknown));
+    for (errors, note) in [(existing, ""), (uncovered, "; the old version could not be tested for this")] {
+        if let Some(label) = errors.first().map(|first| first.label()) {
+            remark(page, YELLOW, label, &(outline(errors, |_| true) + note));
+        }
     }
 }
 
@@ -167,7 +173,7 @@ fn advice_line(page: &mut Page, report: &Report, advice: &[Problem<'_>]) {
         count => format!("all {count} findings"),
     };
     // Advice may matter more than any error if it is about the tested change, or about harm that lasts.
-    let is_urgent = |it: &FindingReport| report.change.is_some() || it.impact.harm <= Harm::StuckRelease;
+    let is_urgent = |it: &FindingReport| report.change.is_some() || it.impact.harm.is_lasting();
     let rules = outline(advice.iter().map(|problem| problem.first).collect(), is_urgent);
     remark(page, YELLOW, "ADVICE", &format!("{rules}; --verbose explains {all}"));
 }

@@ -17,8 +17,7 @@ use super::data::{
 };
 use super::expressions::Expressions;
 use super::impact::Impact;
-use super::phrases::count;
-use super::skipped::{skipped_report, unfinished, untested_objects};
+use super::skipped::{omission, skipped_report, unfinished, untested_objects};
 use super::workload::{baseline_notes, workload_report};
 use super::{files, patch, summary};
 use crate::baseline::baseline_line;
@@ -26,6 +25,7 @@ use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Comparison, Finding, Fix, Remedy, Severity, Status, Symptom};
 use crate::observation::Behavior;
+use crate::phrases::count;
 use crate::plan;
 use crate::rule::Property;
 
@@ -76,8 +76,7 @@ impl Report {
                     .chain(unfinished(target))
                     .map(|skipped| skipped_report(&skipped)),
             );
-            report.untested.extend(prefixed(untested_upgrades(target, &outcome.checks)));
-            for mut omission in untested_objects(target) {
+            for mut omission in untested_upgrades(target, &outcome.checks).into_iter().chain(untested_objects(target)) {
                 omission.sentence = visible(&format!("{prefix}{}", omission.sentence));
                 report.untested.push(omission.sentence.clone());
                 report.omissions.push(omission);
@@ -96,13 +95,11 @@ impl Report {
             target.findings.iter().filter(is_first).for_each(|finding| report.add_finding(target, finding, repository));
         }
         report.skipped = skipped.into_iter().collect();
-        let sentences = report
-            .skipped
-            .iter()
-            .map(|skipped| format!("{} ({}:{}: {})", skipped.what, skipped.file, skipped.line, skipped.reason));
-        report.untested.splice(0..0, sentences.collect::<Vec<_>>());
         let files = files::summarize(outcome);
-        report.untested.extend(untested_changes(outcome).into_iter().chain(files.untested));
+        let (skipped, changes) = (Vec::from_iter(report.skipped.iter().map(omission)), untested_changes(outcome));
+        report.untested.splice(0..0, skipped.iter().map(|it| it.sentence.clone()));
+        report.untested.extend(changes.iter().map(|it| it.sentence.clone()).chain(files.untested));
+        report.omissions.extend(skipped.into_iter().chain(changes));
         (report.files, report.no_effect) = (files.files, files.no_effect);
         (report.verdict, report.sentence) = summary::verdict_and_summary(&report, outcome);
         report
@@ -110,6 +107,7 @@ impl Report {
 
     fn add_finding(&mut self, target: &TargetOutcome, finding: &Finding, repository: &Repository) {
         let mut entry = finding_report(target, finding, repository);
+        entry.standing = self.change.is_some().then_some(finding.standing);
         let app = entry.workload.clone().unwrap_or_default();
         if let Some(fix) = finding.fix() {
             let comparisons = &fix.verification.comparisons;
@@ -241,6 +239,7 @@ fn finding_report(target: &TargetOutcome, finding: &Finding, repository: &Reposi
         rule: finding.rule,
         severity: finding.severity,
         status,
+        standing: None,
         reason,
         target: visible(&model.target.name),
         workload: workload.map(|workload| visible(&workload.title)),

@@ -2,17 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use squall_manifest_files::base::Base;
 use squall_manifest_files::target::{Document, OtherVersion, Skipped};
 use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
 use squall_objects::escape::visible;
 
-use super::data::{ChangeReport, DeployReport};
+use super::data::{ChangeReport, DeployReport, Mention};
 use super::files::is_tested;
-use super::phrases::first_few;
+use super::omission::Omission;
 use super::skipped::{is_followed, skipped_report, unfinished};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
+use crate::finding::Finding;
+use crate::phrases::first_few;
 use crate::upgrade::difference::is_unchanged;
 use crate::upgrade::{Fate, Item, Transition};
 
@@ -21,14 +24,18 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
     let base = outcome.base.as_ref()?;
     let mut report = ChangeReport { from: visible(&base.name), ..ChangeReport::default() };
     report.unchanged.extend(base.unchanged.iter().map(|name| visible(name)));
-    let mut untested = skipped_inputs.to_vec();
+    let (mut untested, mut existing) = (skipped_inputs.to_vec(), base.existing_gaps.clone());
+    add_mentions(&mut report, base, outcome);
     for target in &outcome.targets {
         let model = &target.model;
         let qualified = |name: &dyn std::fmt::Display| visible(&format!("{}: {name}", model.target.name));
         let unaffected = model.workloads.iter().filter(|workload| model.is_unaffected(workload));
         report.unchanged.extend(unaffected.map(|workload| qualified(&workload.title)));
         let transition = Transition::of(model);
-        untested.extend(changed_but_skipped(model, transition.as_ref()).into_iter().cloned().chain(unfinished(target)));
+        for skipped in changed_but_skipped(model, transition.as_ref()).into_iter().cloned().chain(unfinished(target)) {
+            existing.extend((!loses_coverage(target, &skipped)).then(|| skipped.clone()));
+            untested.push(skipped);
+        }
         let Some(transition) = transition else { continue };
         let changed = changed_objects(&transition).filter(|_| !base.is_cluster);
         report.objects.extend(changed.map(|item| qualified(&item.key)));
@@ -45,9 +52,50 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
     // A comparison with a live cluster cannot tell whether a skipped workload has changed. If at least one chart or
     // other target was tested, assume that the skipped workloads are unchanged.
     if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
-        report.untested = Vec::from_iter(untested.iter().map(skipped_report).collect::<BTreeSet<_>>());
+        let [untested, existing] = [untested, existing].map(|all| BTreeSet::from_iter(all.iter().map(skipped_report)));
+        report.existing_gaps.extend(untested.intersection(&existing).cloned());
+        report
+            .untested
+            .extend(untested.into_iter().filter(|gap| !(outcome.allows_existing_gaps && existing.contains(gap))));
     }
     Some(report)
+}
+
+/// Adds what the change fixes and accepts, and the ancestors that it was compared with.
+fn add_mentions(report: &mut ChangeReport, base: &Base, outcome: &Outcome) {
+    let ancestors = base.broken.values().map(|it| &it.ancestor).chain(outcome.targets.iter().map(|it| &it.ancestor));
+    report.ancestors.extend(BTreeSet::from_iter(ancestors.flatten().cloned()));
+    let defective = outcome.targets.iter().filter(|target| target.findings.iter().any(Finding::is_defect));
+    let defective = BTreeSet::from_iter(defective.map(|target| &target.model.target.name));
+    let repaired = base.broken.iter().filter(|(name, breakage)| breakage.is_certain && !defective.contains(name));
+    report.fixed.extend(repaired.map(|(name, _)| Mention {
+        rule: "refused",
+        target: visible(name),
+        object: String::new(),
+        message: "it could not be deployed".to_owned(),
+    }));
+    for target in &outcome.targets {
+        let mention = |finding: &Finding| Mention {
+            rule: finding.rule.id(),
+            target: visible(&target.model.target.name),
+            object: visible(&finding.object),
+            message: visible(&finding.message),
+        };
+        report.fixed.extend(target.fixed.iter().map(mention));
+        report.self_accepted.extend(target.excused.iter().map(mention));
+    }
+}
+
+/// Whether the old version of a skipped workload could be tested. A workload that is scaled to zero has nothing left to test.
+fn loses_coverage(target: &TargetOutcome, skipped: &Skipped) -> bool {
+    let model = &target.model;
+    let position = |model: &Model| {
+        model.workloads.iter().position(|it| model.document(it.object.document).title() == skipped.what)
+    };
+    let is_stopped = model.target.documents.iter().any(|it| it.title() == skipped.what && it.replicas() == Some(0));
+    model.old_version().and_then(position).is_some()
+        && !is_stopped
+        && position(model).is_none_or(|index| !target.never_started.contains(&index))
 }
 
 /// Whether the change leaves every workload unaffected. Returns `false` if no manifests were found at all.
@@ -94,14 +142,14 @@ fn changed_but_skipped<'a>(model: &'a Model, transition: Option<&Transition<'_>>
 
 /// Describes the untested parts of a change. These are the removed workloads, and the changed objects that no check
 /// used.
-pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
+pub fn untested_changes(outcome: &Outcome) -> Vec<Omission> {
     let Some(base) = &outcome.base else { return Vec::new() };
     let identity = |document: &Document| (document.file.clone(), document.title());
     let tested = outcome.targets.iter().filter(|target| is_tested(target)).map(|target| &target.model);
     let versions = tested.flat_map(|model| model.old_version().into_iter().chain([model]));
     let borrowed = versions.flat_map(|model| &model.target.documents).filter(|document| document.lender.is_some());
     let borrowed: BTreeSet<_> = borrowed.map(identity).collect();
-    let mut sentences = Vec::new();
+    let mut omissions = Vec::new();
     for target in &outcome.targets {
         let (model, name) = (&target.model, &target.model.target.name);
         let Some(transition) = Transition::of(model) else { continue };
@@ -109,8 +157,9 @@ pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
         for item in removed_workloads(&transition) {
             let fate = if transition.fate(item) == Fate::Deleted { "deletes it" } else { "leaves it running" };
             let (title, location) = (item.document.title(), item.document.location(""));
-            sentences
-                .push(format!("the removal of {title} from {name} ({location}: {} {fate})", transition.tool.title()));
+            let reason = format!("{} {fate}", transition.tool.title());
+            let sentence = visible(&format!("the removal of {title} from {name} ({location}: {reason})"));
+            omissions.push(Omission { sentence, names: vec![format!("the removal of {title}")], reason });
             named.insert(title);
         }
         let versions = [transition.old.model, model];
@@ -125,20 +174,21 @@ pub fn untested_changes(outcome: &Outcome) -> Vec<String> {
             |object: &(String, String)| (is_tested(target) || borrowed.contains(object)) && !ignored.contains(object);
         let unused = changed.filter(|object| !named.contains(&object.1) && !is_used(object));
         let titles: Vec<String> = unused.map(|(_, title)| title).collect();
-        sentences.extend((!titles.is_empty()).then(|| {
-            format!("the change to {} in {name} (no check shows its effect on a workload)", first_few(&titles))
+        omissions.extend((!titles.is_empty()).then(|| {
+            let what = format!("the change to {} in {name}", first_few(&titles));
+            Omission { names: titles.clone(), ..Omission::new(what, "no check shows its effect on a workload") }
         }));
     }
-    sentences.iter().map(|sentence| visible(sentence)).collect()
+    omissions
 }
 
 /// Describes each workload whose upgrade was not simulated. A new workload has no upgrade, so it is left out.
-pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<String> {
+pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<Omission> {
     let model = &target.model;
     let is_version_bump = matches!(model.target.other_version, Some(OtherVersion::Next(_)));
     let is_expected = !is_version_bump && checks.contains(&Check::Upgrade);
     let Some(transition) = is_expected.then_some(model).and_then(Transition::of) else { return Vec::new() };
-    let sentences = model.workloads.iter().enumerate().filter_map(|(index, workload)| {
+    let omissions = model.workloads.iter().enumerate().filter_map(|(index, workload)| {
         if model.is_unaffected(workload) || target.behaviors[index].observations.contains_key(&Check::Upgrade) {
             return None;
         }
@@ -149,7 +199,7 @@ pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<String
             Some(old) if old.hang().or(workload.hang()).is_some() => "no rollout of it can finish",
             Some(_) => "its old version does not start",
         };
-        Some(format!("the upgrade of {} under load ({reason})", workload.title))
+        Some(Omission::new(format!("the upgrade of {} under load", workload.title), reason))
     });
-    sentences.collect()
+    omissions.collect()
 }

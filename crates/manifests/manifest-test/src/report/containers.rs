@@ -6,10 +6,10 @@ use squall_objects::escape::visible;
 
 use super::container_data::{ContainerMode, ContainerReport, RealRunReport};
 use super::data::Report;
-use super::phrases::count;
 use crate::agreement::{Agreement, RealRun, failed_requests};
 use crate::engine::TargetOutcome;
 use crate::observation::{ClientKind, Observation};
+use crate::phrases::count;
 use crate::plan::{Task, limits_for_real_containers};
 use crate::rules::explains_failed_start;
 

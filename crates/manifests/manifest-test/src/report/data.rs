@@ -1,15 +1,20 @@
 //! The data of a report, which is also its JSON format.
 
+mod environment;
 mod finding;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_lab::runner::Backend;
 
+pub use self::environment::{Action, EnvironmentReport, ObjectChange};
 pub use self::finding::{DecisionReport, EditReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary};
 use super::container_data::{ContainerReport, RealRunReport};
 use super::omission::Omission;
 use super::row::Row;
+use crate::phrases::first_few;
 
 /// The result of a test. The JSON form is a stable public format, so some keys differ from the Rust field names.
 ///
@@ -160,6 +165,30 @@ pub struct ChangeReport {
     pub untested: Vec<SkippedReport>,
     /// What the deploy tool, such as Helm or kubectl, does with each changed target.
     pub deploys: Vec<DeployReport>,
+    /// The untested parts of the change that could not be tested before either. With `--allow-existing-gaps`, they are not in
+    /// `untested`.
+    pub existing_gaps: Vec<SkippedReport>,
+    /// The earlier commits that the change was compared with, because it repairs or reverts the old version.
+    pub ancestors: Vec<String>,
+    /// The errors of the old version that the change fixes.
+    pub fixed: Vec<Mention>,
+    /// The errors that pass only because the change also edits `squall.yaml` or the baseline.
+    pub self_accepted: Vec<Mention>,
+    /// What the change does in each environment. It is empty in a comparison with a cluster.
+    pub environments: Vec<EnvironmentReport>,
+}
+
+/// An error that is not among the new findings.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+pub struct Mention {
+    /// The identifier of the rule.
+    pub rule: &'static str,
+    /// The name of the target.
+    pub target: String,
+    /// The object or container; empty for the whole target.
+    pub object: String,
+    /// What is or was wrong.
+    pub message: String,
 }
 
 /// The predicted result of one run of a deploy tool.
@@ -196,6 +225,42 @@ impl Report {
         if self.targets.len() > 1 { format!("{name} ({target})").trim_start().to_owned() } else { name.to_owned() }
     }
 
+    /// Describes errors in one sentence each. An error that several targets have is described once.
+    fn describe(&self, mentions: &[Mention]) -> Vec<String> {
+        let mut targets: BTreeMap<_, Vec<String>> = BTreeMap::new();
+        mentions
+            .iter()
+            .for_each(|it| targets.entry((it.rule, &it.object, &it.message)).or_default().push(it.target.clone()));
+        let sentences = targets.into_iter().map(|((rule, object, message), targets)| match object.is_empty() {
+            true => format!("{}: {message} [{rule}]", first_few(&targets)),
+            false => format!("{}: {message} [{rule}]", self.with_target(object, &first_few(&targets))),
+        });
+        sentences.collect()
+    }
+
+    /// Returns what the tested change fixes.
+    pub(super) fn fixed(&self) -> Vec<String> {
+        self.change.iter().flat_map(|change| self.describe(&change.fixed)).collect()
+    }
+
+    /// Returns the warnings about the test machine, and about whatever lets the tested change pass unexamined.
+    pub(super) fn all_warnings(&self) -> Vec<String> {
+        let mut warnings = self.warnings.clone();
+        if let Some(change) = &self.change {
+            let accepted = self.describe(&change.self_accepted).into_iter();
+            warnings.extend(
+                accepted.map(|it| format!("this change accepts its own error in squall.yaml or the baseline: {it}")),
+            );
+            let gaps = change.allowed_gaps();
+            warnings.extend(
+                (!gaps.is_empty()).then(|| {
+                    format!("this change touches what could not be tested before either: {}", first_few(&gaps))
+                }),
+            );
+        }
+        warnings
+    }
+
     /// Returns the number of workloads that finished a check.
     #[must_use]
     pub fn tested(&self) -> usize {
@@ -219,11 +284,25 @@ impl Report {
 }
 
 impl ChangeReport {
+    /// Returns the names of the untested parts that do not keep the test from passing.
+    pub(super) fn allowed_gaps(&self) -> Vec<String> {
+        let allowed = self.existing_gaps.iter().filter(|gap| self.untested.binary_search(gap).is_err());
+        Vec::from_iter(BTreeSet::from_iter(allowed.map(|gap| gap.what.clone())))
+    }
+
+    /// Names the versions that the manifests were compared with.
+    pub(super) fn versions(&self) -> String {
+        match self.ancestors.as_slice() {
+            [] => self.from.clone(),
+            all => format!("{}, and with {} where the change repairs or reverts it", self.from, first_few(all)),
+        }
+    }
+
     /// Says what the manifests were compared with.
     pub(super) fn sentence(&self) -> String {
         match self.unchanged.len() {
-            0 => format!("Compared with {}", self.from),
-            unchanged => format!("Compared with {}; {unchanged} unchanged and not tested", self.from),
+            0 => format!("Compared with {}", self.versions()),
+            unchanged => format!("Compared with {}; {unchanged} unchanged and not tested", self.versions()),
         }
     }
 }

@@ -8,8 +8,8 @@ use squall_manifest_files::sources::shorten;
 use squall_objects::escape::visible;
 
 use super::data::{FileReport, FileStatus};
-use super::phrases::first_few;
 use crate::engine::{Outcome, TargetOutcome};
+use crate::phrases::first_few;
 
 const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses them";
 

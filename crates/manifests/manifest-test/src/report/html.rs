@@ -26,11 +26,13 @@ pub fn html(report: &Report, timelines: &BTreeMap<usize, String>) -> String {
                 b { (report.verdict.label()) ":" }
                 @for clause in report.sentence.split_inclusive("; ") { " " span { (prose(clause.trim_end())) } }
             }
-            @if let Some(change) = &report.change { p { "Compared with " b { (change.from) } "." } }
-            @for warning in &report.warnings { p { b { "Warning: " } (prose(warning)) } }
+            @if let Some(change) = &report.change { p { "Compared with " b { (change.versions()) } "." } }
+            @for warning in &report.all_warnings() { p { b { "Warning: " } (prose(warning)) } }
         }
         @if !review.open.is_empty() { h2 { (review.heading) " (" (review.open.len()) ")" } }
         @for entry in &review.open { (finding(entry, &pictures(report, entry.finding))) }
+        (collapsed_list("Fixed by this change", &report.fixed()))
+        (effects(report))
         (call_graphs(report))
         (collapsed_findings("Already there before this change", &review.existing))
         (collapsed_findings("Accepted findings", &review.accepted))
@@ -227,4 +229,18 @@ fn position_in_run(row: &Row) -> String {
         evidence.from.as_secs_f64(),
         evidence.to.as_secs_f64()
     )
+}
+
+fn effects(report: &Report) -> Markup {
+    html! {
+        @for environment in report.change.iter().flat_map(|change| &change.environments) {
+            (collapsed(&format!("What will happen in {}", environment.name), environment.objects.len(), &html! {
+                ul { @for line in environment.summary() { li { (line) } } }
+                @for object in &environment.objects {
+                    p { b { (object.object) } }
+                    (snippet(&Snippet { caption: None, syntax: Syntax::Diff, text: object.diff.clone() }))
+                }
+            }))
+        }
+    }
 }

@@ -1,5 +1,6 @@
 //! Who is affected by a finding, and for how long.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::{Serialize, Serializer};
@@ -8,12 +9,12 @@ use squall_manifest_model::{Availability, Workload};
 use squall_objects::escape::visible;
 use squall_referee::evidence::CauseKind;
 
-use super::phrases::{first_few, rough_seconds};
-use crate::check::Check;
+use crate::check::Occasion;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Symptom};
 use crate::harm::{self, Loss};
-use crate::observation::{Behavior, ClientKind};
+use crate::observation::Behavior;
+use crate::phrases::{first_few, rough_seconds};
 use crate::plan::ASSUMED_PULL;
 use crate::rule::{Harm, Property};
 
@@ -35,6 +36,8 @@ pub struct Impact {
     /// The workload's `namespace/name`, if the user can accept the finding by setting `mayBeDown` in `squall.yaml`.
     /// `None` if an `availability` entry there already covers the workload.
     pub acceptable_as: Option<String>,
+    /// The workload's longest downtime in each kind of event, from all causes.
+    pub downtimes: BTreeMap<Occasion, Duration>,
 }
 
 /// A point in the history of a run.
@@ -80,7 +83,12 @@ impl Impact {
         let causes = observation.into_iter().flat_map(|it| it.all_causes()).map(|cause| cause.breaker);
         let harm = harm::harm(finding, Some(behavior));
         let callers = target.callers(workload);
-        let audience = audience(workload, &callers, loss.map(|loss| loss.check), behavior);
+        let audience = audience(workload, &callers, loss);
+        let mut downtimes = BTreeMap::new();
+        for (check, observation) in &behavior.observations {
+            let longest = downtimes.entry(check.occasion()).or_default();
+            *longest = observation.downtime(*check).max(*longest);
+        }
         let is_acceptable =
             harm::is_brief(finding, Some(behavior)) && Availability::of(&target.model.availability, workload).is_none();
         Self {
@@ -95,6 +103,7 @@ impl Impact {
                 None => without_audience(finding, harm),
             },
             acceptable_as: is_acceptable.then(|| visible(&workload.qualified_name())),
+            downtimes,
         }
     }
 }
@@ -123,9 +132,8 @@ fn host(workload: &Workload) -> Option<&str> {
 }
 
 /// Returns a plural noun phrase for the clients of a workload; `None` if it has none.
-fn audience(workload: &Workload, callers: &[&Workload], check: Option<Check>, behavior: &Behavior) -> Option<String> {
-    let edge = check.and_then(|check| behavior.observations.get(&check)?.clients.get(&ClientKind::Edge));
-    let is_hidden_by_edge = edge.is_some_and(|edge| edge.requests > 0 && edge.lost() == 0);
+fn audience(workload: &Workload, callers: &[&Workload], loss: Option<Loss>) -> Option<String> {
+    let is_hidden_by_edge = loss.is_some_and(|loss| loss.is_hidden_by_edge);
     let names = first_few(&Vec::from_iter(callers.iter().map(|caller| caller.title.clone())));
     let title = &workload.title;
     Some(match (host(workload).filter(|_| !is_hidden_by_edge), callers) {
@@ -153,7 +161,7 @@ fn sentence(
     workload: &Workload,
     behavior: &Behavior,
 ) -> Option<String> {
-    let Some(Loss { check, lost, requests, rate, outage }) = loss else {
+    let Some(Loss { check, lost, requests, rate, outage, .. }) = loss else {
         return match harm {
             Harm::LostData | Harm::LastingOutage => Some(format!("{audience} are affected until someone intervenes")),
             Harm::StuckRelease => Some(format!("{audience} may not get the new version")),

@@ -1,14 +1,21 @@
-//! The report as a comment on a pull request: the verdict, the findings with their fixes, and collapsed evidence.
+//! The report as a comment on a pull request: the verdict, the findings with their fixes, what the change will
+//! do, and collapsed evidence.
+
+use std::collections::BTreeMap;
 
 use super::data::{Report, Verdict, WorkloadReport};
 use super::markdown_text::{code, code_block, inline};
+use super::omission::merged;
 use super::review::{Entry, Review, Snippet, Syntax};
+use crate::phrases::first_few;
 
 /// Once the comment reaches this size, no more items are added. GitHub rejects a comment of more than 65,536
 /// characters.
 const MAX_BYTES: usize = 60_000;
 /// Once the comment reaches this size, each further finding gets only one line.
-const MAX_DETAILED_BYTES: usize = 35_000;
+const MAX_DETAILED_BYTES: usize = 30_000;
+/// The space for each list that is not collapsed.
+const MAX_LIST_BYTES: usize = 6_000;
 /// The space that each collapsed section leaves free for each section after it.
 const RESERVED_BYTES: usize = 2_000;
 
@@ -17,8 +24,8 @@ const RESERVED_BYTES: usize = 2_000;
 pub fn markdown(report: &Report) -> String {
     let review = Review::of(report);
     let mut page = header(report);
-    let warnings: Vec<String> = report.warnings.iter().map(|text| format!("> ⚠️ {}\n\n", inline(text))).collect();
-    let limit = page.len() + RESERVED_BYTES;
+    let warnings: Vec<String> = report.all_warnings().iter().map(|text| format!("> ⚠️ {}\n\n", inline(text))).collect();
+    let limit = page.len() + MAX_LIST_BYTES;
     push_items(&mut page, &warnings, limit);
 
     if !review.open.is_empty() {
@@ -32,6 +39,16 @@ pub fn markdown(report: &Report) -> String {
         match block.filter(|block| page.len() + block.len() <= MAX_DETAILED_BYTES) {
             Some(block) => page.push_str(&block),
             None => remaining.push(finding_line(entry)),
+        }
+    }
+
+    let fixed = Vec::from_iter(report.fixed().iter().map(|text| format!("- ✅ {}\n", inline(text))));
+    for (title, items) in [("Fixed by this change", fixed), ("What will happen", effects(report))] {
+        if !items.is_empty() {
+            page.push_str(&format!("#### {title}\n\n"));
+            let limit = page.len() + MAX_LIST_BYTES;
+            push_items(&mut page, &items, limit);
+            page.push('\n');
         }
     }
 
@@ -51,7 +68,7 @@ fn header(report: &Report) -> String {
         Verdict::Inconclusive => "❔",
     };
     let verdict = format!("### {mark} {}: {}", report.verdict.label(), inline(&report.sentence));
-    let base = report.change.iter().map(|change| format!("Compared with {}.", inline(&change.from)));
+    let base = report.change.iter().map(|change| format!("Compared with {}.", inline(&change.versions())));
     paragraphs([verdict].into_iter().chain(base))
 }
 
@@ -63,16 +80,40 @@ fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec
         |label: &str, texts: &[String]| Vec::from_iter(texts.iter().map(|text| format!("- {label}{}\n", inline(text))));
     let mut sections = vec![
         ("More findings", remaining),
+        ("Rendered diff", diffs(report)),
         ("Already there before this change", review.existing.iter().map(finding_line).collect()),
         ("Accepted findings", review.accepted.iter().map(finding_line).collect()),
         ("Real and simulated containers", list("", &review.containers)),
-        ("Not tested", list("Not tested: ", &report.untested)),
+        ("Not tested", list("Not tested: ", &merged(&report.untested, &report.omissions))),
         ("Unchanged, so not tested", unchanged.map(|name| format!("- {}\n", code(name))).collect()),
         ("Checks by workload", report.workloads.iter().map(|one| workload(report, one)).collect()),
         ("Method, assumptions and notes", list("", &review.remarks)),
     ];
     sections.retain(|(_, items)| !items.is_empty());
     sections
+}
+
+fn effects(report: &Report) -> Vec<String> {
+    let environments = report.change.iter().flat_map(|change| &change.environments);
+    let items = environments.map(|environment| {
+        let lines = String::from_iter(environment.summary().iter().map(|line| format!("  - {}\n", inline(line))));
+        format!("- In {}\n{lines}", code(&environment.name))
+    });
+    items.collect()
+}
+
+/// Returns each distinct diff once. The shortest come first, so that a large object cannot crowd out the others.
+fn diffs(report: &Report) -> Vec<String> {
+    let mut places: BTreeMap<_, Vec<String>> = BTreeMap::new();
+    for environment in report.change.iter().flat_map(|change| &change.environments) {
+        for it in &environment.objects {
+            places.entry((it.diff.len(), &it.object, &it.diff)).or_default().push(code(&environment.name));
+        }
+    }
+    let blocks = places.into_iter().map(|((_, object, diff), places)| {
+        paragraphs([format!("###### {} in {}", code(object), first_few(&places)), code_block("diff", diff)])
+    });
+    blocks.collect()
 }
 
 /// Appends as many items as fit within `limit` bytes. Then appends the number of omitted items.
@@ -109,7 +150,7 @@ fn finding(entry: &Entry<'_>) -> String {
     blocks.extend(entry.consequences.iter().map(|sentence| format!("**Related:** {}", inline(sentence))));
     if let Some(line) = &entry.accepting_line {
         blocks
-            .extend(["**If brief downtime is fine,** add this to `squall.yaml`:".to_owned(), code_block("yaml", line)]);
+            .extend(["**If this downtime is fine,** add this to `squall.yaml`:".to_owned(), code_block("yaml", line)]);
     }
     let verified = finding.fix.as_ref().map(|fix| format!("Verified: {}. ", inline(&fix.verified)));
     blocks.push(format!("<sub>{}{}.</sub>", verified.unwrap_or_default(), inline(&entry.basis())));

@@ -36,7 +36,7 @@ pub fn code_block(language: &str, text: &str) -> String {
     let (shown, rest) = text.split_at(text.floor_char_boundary(MAX_BLOCK_BYTES));
     let longest = shown.split(|character| character != '`').map(str::len).max().unwrap_or(0);
     let fence = "`".repeat(longest.max(2) + 1);
-    let note = if rest.is_empty() { "" } else { "\n\n_This block is truncated. The text output has all of it._" };
+    let note = if rest.is_empty() { "" } else { "\n\n_This block is truncated. The HTML report has all of it._" };
     format!("{fence}{language}\n{}\n{fence}{note}", shown.trim_end_matches('\n'))
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_objects::escape::visible;
 
-use super::phrases::first_of;
+use crate::phrases::first_of;
 
 /// A merged statement lists this many objects by name.
 const MAX_NAMES: usize = 12;
@@ -16,6 +16,12 @@ pub struct Omission {
     pub sentence: String,
     pub names: Vec<String>,
     pub reason: String,
+}
+
+impl Omission {
+    pub fn new(what: String, reason: &str) -> Self {
+        Self { sentence: visible(&format!("{what} ({reason})")), names: vec![what], reason: reason.to_owned() }
+    }
 }
 
 /// Returns a shortened copy of `sentences`. If several `omissions` have the same reason, their sentences are merged

@@ -5,12 +5,20 @@
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use squall_collections::Order;
 
 use super::data::{FindingReport, Report};
+use crate::check::Occasion;
 use crate::finding::Severity;
+use crate::harm::Loss;
 use crate::rule::{Harm, Proof, Property};
+
+/// The maximum number of further occurrences that a report names.
+pub const MAX_OCCURRENCES: usize = 24;
+/// The accuracy of a predicted time is this, plus a quarter.
+const TOLERANCE: Duration = Duration::from_secs(2);
 
 /// One cause, wherever it occurs.
 pub struct Problem<'a> {
@@ -58,7 +66,13 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
             (None, _) => problems.push(Problem { first: finding, others: Vec::new(), consequences: Vec::new() }),
         }
     }
+    problems.iter_mut().for_each(Problem::lead_with_worst);
     problems
+}
+
+/// Returns the longest time that cannot be told apart from `time`.
+fn with_tolerance(time: Duration) -> Duration {
+    time + time / 4 + TOLERANCE
 }
 
 /// Returns a sort key. The most important finding sorts first.
@@ -80,6 +94,16 @@ fn identity(finding: &FindingReport) -> impl Ord {
 }
 
 impl<'a> Problem<'a> {
+    /// Puts the occurrence with the longest downtime first, unless the first is about as long or does lasting harm.
+    fn lead_with_worst(&mut self) {
+        let time = |finding: &FindingReport| finding.impact.loss.map_or(Duration::ZERO, Loss::time);
+        let Some(index) = (0..self.others.len()).min_by_key(|index| Reverse(time(self.others[*index]))) else { return };
+        if !self.first.impact.harm.is_lasting() && time(self.others[index]) > with_tolerance(time(self.first)) {
+            let former = std::mem::replace(&mut self.first, self.others.remove(index));
+            self.others.insert(0, former);
+        }
+    }
+
     /// Returns every occurrence.
     pub fn occurrences(&self) -> impl Iterator<Item = &'a FindingReport> {
         [self.first].into_iter().chain(self.others.iter().copied())
@@ -115,7 +139,7 @@ impl<'a> Problem<'a> {
         let is_explained =
             |rule| earlier.iter().any(|it| it.first.rule == rule || it.consequences.iter().any(|it| it.rule == rule));
         let sentences = by_rule.into_iter().map(|(rule, names)| {
-            let names = super::phrases::first_few(&Vec::from_iter(names));
+            let names = crate::phrases::first_few(&Vec::from_iter(names));
             let scope = if self.others.is_empty() { String::new() } else { format!(" in {names}") };
             let total = self.consequences.iter().find(|it| it.rule == rule && rule.has(Property::CountsAllLosses));
             if let Some(total) = total {
@@ -130,10 +154,27 @@ impl<'a> Problem<'a> {
     }
 
     /// Returns a line that the user can add to `squall.yaml` to accept the problem. Only a rule with
-    /// [`Property::OftenIntended`] offers such a line.
+    /// [`Property::OftenIntended`] offers such a line. It covers only the workloads that a report names, and limits their downtime to
+    /// what was measured.
     pub fn accepting_line(&self) -> Option<String> {
-        let names: BTreeSet<&str> = self.occurrences().filter_map(|it| it.impact.acceptable_as.as_deref()).collect();
-        (self.first.rule.has(Property::OftenIntended) && !names.is_empty())
-            .then(|| format!("availability: [{{mayBeDown: true, workloads: [{}]}}]", Vec::from_iter(names).join(", ")))
+        let (mut names, mut limits) = (BTreeSet::new(), BTreeMap::new());
+        for impact in
+            self.occurrences().take(MAX_OCCURRENCES + 1).map(|it| &it.impact).filter(|it| it.acceptable_as.is_some())
+        {
+            names.extend(impact.acceptable_as.as_deref());
+            for (occasion, key) in [(Occasion::Rollout, "rollout"), (Occasion::Drain, "drain")] {
+                let is_shown =
+                    self.occurrences().filter_map(|it| it.impact.loss).any(|loss| loss.check.occasion() == occasion);
+                if let Some(time) = impact.downtimes.get(&occasion).filter(|_| is_shown) {
+                    let limit: &mut u64 = limits.entry(key).or_default();
+                    *limit = with_tolerance(*time).as_secs().next_multiple_of(5).max(*limit);
+                }
+            }
+        }
+        let limits = Vec::from_iter(limits.iter().map(|(key, seconds)| format!("{key}: {seconds}s"))).join(", ");
+        let limits = if limits.is_empty() { limits } else { format!("maxDowntime: {{{limits}}}, ") };
+        (self.first.rule.has(Property::OftenIntended) && !names.is_empty()).then(|| {
+            format!("availability: [{{mayBeDown: true, {limits}workloads: [{}]}}]", Vec::from_iter(names).join(", "))
+        })
     }
 }

@@ -40,8 +40,12 @@ impl Report {
             [&mut self.untested, &mut self.no_effect, &mut self.programs, &mut self.assumed, &mut self.warnings];
         texts.extend(lists.into_iter().flatten());
         texts.extend(self.findings.iter_mut().flat_map(finding_texts));
-        let untested = self.change.iter_mut().flat_map(|change| &mut change.untested);
-        texts.extend(untested.chain(&mut self.skipped).map(|skipped| &mut skipped.reason));
+        if let Some(change) = &mut self.change {
+            texts
+                .extend(change.untested.iter_mut().chain(&mut change.existing_gaps).map(|skipped| &mut skipped.reason));
+            texts.extend(change.fixed.iter_mut().chain(&mut change.self_accepted).map(|mention| &mut mention.message));
+        }
+        texts.extend(self.skipped.iter_mut().map(|skipped| &mut skipped.reason));
         texts.extend(
             self.omissions.iter_mut().flat_map(|it| it.names.iter_mut().chain([&mut it.sentence, &mut it.reason])),
         );

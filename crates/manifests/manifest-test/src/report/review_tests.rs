@@ -9,6 +9,7 @@ fn finding(message: &str, severity: Severity, status: FindingStatus) -> FindingR
         rule: Rule::named("selector"),
         severity,
         status,
+        standing: None,
         reason: None,
         target: "shop".to_owned(),
         workload: None,

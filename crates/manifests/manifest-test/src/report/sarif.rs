@@ -130,6 +130,7 @@ mod tests {
             rule: Rule::named("pre-stop"),
             severity: Severity::Error,
             status,
+            standing: None,
             reason: None,
             target: target.to_owned(),
             workload: None,

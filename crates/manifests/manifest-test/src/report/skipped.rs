@@ -3,12 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_application::Gap;
+use squall_manifest_files::downloads::NOT_CACHED;
 use squall_manifest_files::target::{Document, Skipped};
 use squall_manifest_model::Workload;
 use squall_objects::escape::visible;
 
 use super::data::SkippedReport;
-use super::omission::Omission;
+use super::omission::{Omission, merged};
 use super::workload::fatal_finding;
 use crate::engine::TargetOutcome;
 use crate::observation::StartFailure;
@@ -32,6 +33,23 @@ pub fn skipped_report(skipped: &Skipped) -> SkippedReport {
         what: visible(&skipped.what),
         reason,
     }
+}
+
+pub fn omission(SkippedReport { file, line, what, reason }: &SkippedReport) -> Omission {
+    // Each failed download has its own name in the reason, but all have one remedy.
+    let cause = if reason.ends_with(NOT_CACHED) { NOT_CACHED } else { reason };
+    Omission {
+        sentence: format!("{what} ({file}:{line}: {reason})"),
+        names: vec![what.clone()],
+        reason: cause.to_owned(),
+    }
+}
+
+/// Describes skipped items, in one sentence for each cause.
+#[must_use]
+pub fn describe_skipped(all: &[&Skipped]) -> Vec<String> {
+    let omissions = Vec::from_iter(all.iter().map(|skipped| omission(&skipped_report(skipped))));
+    merged(&Vec::from_iter(omissions.iter().map(|omission| omission.sentence.clone())), &omissions)
 }
 
 /// Returns the workloads that were planned but finished no check.
@@ -79,7 +97,7 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
                 "it selects pods only in another namespace, so they get no requests; if you apply these files with a \
                  namespace, pass --namespace"
             }
-            true => "it selects no pod of these files",
+            true => "it selects no pod of these files; test it together with its workload",
             false if is_udp => "only TCP is tested",
             false => continue,
         };
@@ -96,7 +114,12 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
     let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
-    let reason = "nothing acts on these kinds in the test cluster".to_owned();
+    let is_unknown = |it: &Document| {
+        counts.contains_key(it.kind()) && !model.target.has_products_of(&it.id(&model.target.namespace))
+    };
+    let remedy = "; if your pods need what they create, list that under `operators` in squall.yaml";
+    let remedy = if model.uninterpreted().any(is_unknown) { remedy } else { "" };
+    let reason = format!("nothing acts on these kinds in the test cluster{remedy}");
     omissions.extend((!kinds.is_empty()).then(|| Omission {
         sentence: format!("{} ({reason})", kinds.join(", ")),
         names: counts.into_keys().map(str::to_owned).collect(),

@@ -1,13 +1,15 @@
 //! The verdict, and the sentence that explains it.
 
+use std::collections::BTreeSet;
+
 use super::change::needs_no_test;
 use super::containers;
 use super::data::{ChangeReport, FileStatus, FindingStatus, Report, Verdict};
-use super::phrases::{count, first_few};
 use super::problem::problems;
 use super::row::Row;
 use crate::check::Check;
 use crate::engine::Outcome;
+use crate::phrases::{count, first_few};
 
 /// Returns the verdict and the summary sentence for an otherwise complete report.
 pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, String) {
@@ -23,6 +25,7 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
         0 => "no workload was tested".to_owned(),
         _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
     };
+    let gaps = report.change.as_ref().map_or(0, |change| change.allowed_gaps().len());
     let (verdict, mut parts) = if errors().next().is_some() {
         let problems = Vec::from_iter(problems(report).into_iter().filter(|problem| problem.first.fails()));
         let fixes = problems.iter().filter(|problem| problem.occurrences().all(|it| it.fix.is_some())).count();
@@ -35,6 +38,11 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
         (
             Verdict::Inconclusive,
             vec![format!("a part of the change was not tested ({}: {})", first.what, first.reason), scope],
+        )
+    } else if gaps > 0 {
+        (
+            Verdict::Pass,
+            vec![format!("no new errors, but {} of the change could not be tested", count(gaps, "part")), scope],
         )
     } else if let Some(change) = report.change.as_ref().filter(|_| together == 0 && needs_no_test(outcome)) {
         (Verdict::Pass, vec![change_without_test(report, change, outcome)])
@@ -54,8 +62,14 @@ pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, Stri
         (Verdict::Pass, vec![result.to_owned(), scope])
     };
     let removed = report.change.iter().map(|change| &change.removed).filter(|removed| !removed.is_empty());
-    parts.extend(removed.map(|removed| format!("the change removes {}", first_few(removed))));
+    let mut seen = BTreeSet::new();
+    let removed = removed.map(|all| Vec::from_iter(all.iter().filter(|title| seen.insert(*title)).cloned()));
+    parts.extend(removed.map(|removed| format!("the change removes {}", first_few(&removed))));
     parts.extend(containers::summarize(report));
+    let fixed = report.fixed().len();
+    parts.extend((fixed > 0).then(|| format!("{} fixed", count(fixed, "error"))));
+    let excused = report.change.as_ref().map_or(0, |change| change.self_accepted.len());
+    parts.extend((excused > 0).then(|| format!("the change itself accepts {}", count(excused, "error"))));
 
     parts.extend((existing > 0).then(|| count(existing, "existing finding")));
     parts.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "finding"))));
@@ -70,6 +84,9 @@ fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome
         || outcome.base.as_ref().is_some_and(|base| !base.is_cluster)
             && report.files.iter().any(|file| file.status == FileStatus::NotTested);
     match change.objects.len() {
+        0 if !change.ancestors.is_empty() => {
+            format!("the change restores the objects of {}", first_few(&change.ancestors))
+        }
         0 if !has_gaps && change.removed.is_empty() => {
             format!("no workload is affected by the changes since {}", change.from)
         }

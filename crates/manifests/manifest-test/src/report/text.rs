@@ -9,7 +9,7 @@ use super::containers;
 use super::data::{FindingReport, FindingStatus, FixReport, Report, WorkloadReport};
 use super::page::{Page, Terminal};
 use super::row::Row;
-use crate::finding::Severity;
+use crate::finding::{Severity, Standing};
 use crate::manual;
 use crate::observation::Cause;
 
@@ -41,6 +41,8 @@ pub fn text(report: &Report, terminal: Terminal) -> String {
         remark.log.iter().for_each(|line| page.line(&format!("  | {line}")));
     }
     footnotes(report).for_each(|(label, text)| page.sentence(&format!("{label}  {text}"), 2));
+    report.all_warnings().iter().for_each(|text| page.sentence(&format!("WARNING  {text}"), 2));
+    report.fixed().iter().for_each(|text| page.sentence(&format!("FIXED  {text}"), 2));
     page.sentence(&format!("{}: {} ({:.0} s)", report.verdict.label(), report.sentence, report.seconds), 2);
     page.finish()
 }
@@ -81,7 +83,6 @@ fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
         ("METHOD", &report.method),
         ("PROGRAM", &report.programs),
         ("ASSUMED", &report.assumed),
-        ("WARNING", &report.warnings),
     ];
     lists.into_iter().flat_map(|(label, texts)| texts.iter().map(move |text| (label, text)))
 }
@@ -146,12 +147,16 @@ fn indented(text: &str) -> Vec<String> {
 
 /// Summarizes the findings that already exist in the old version. Each workload gets one line.
 fn existing(findings: &[&FindingReport]) -> Vec<String> {
-    let mut rules: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    let mut rules: BTreeMap<_, BTreeSet<&str>> = BTreeMap::new();
     for finding in findings.iter().filter(|it| it.status == FindingStatus::Existing && it.severity != Severity::Note) {
-        rules.entry(finding.workload.as_ref().unwrap_or(&finding.file)).or_default().insert(finding.rule.id());
+        let state = if finding.standing == Some(Standing::Unknown) { "unknown" } else { "also" };
+        rules
+            .entry((finding.label(), finding.workload.as_ref().unwrap_or(&finding.file), state))
+            .or_default()
+            .insert(finding.rule.id());
     }
-    let line = |(subject, rules)| {
-        format!("EXISTING  {subject}: also in the old version [{}]", Vec::from_iter(rules).join(", "))
+    let line = |((label, subject, state), rules)| {
+        format!("{label}  {subject}: {state} in the old version [{}]", Vec::from_iter(rules).join(", "))
     };
     rules.into_iter().map(line).collect()
 }
@@ -189,7 +194,7 @@ fn one_line(workload: &WorkloadReport) -> String {
     lossy.order_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
     let describe = |row: &&Row| format!("{} {}", row.check, row.brief());
     let worst: Vec<String> = lossy.iter().take(MAX_CHECKS_ON_LINE).map(describe).collect();
-    let checks = super::phrases::count(workload.rows.len(), "check");
+    let checks = crate::phrases::count(workload.rows.len(), "check");
     let result = match &workload.failure {
         Some(failure) => format!("never works: {failure}"),
         None if workload.rows.iter().all(|row| row.requests == 0) => checks,

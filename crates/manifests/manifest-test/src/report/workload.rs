@@ -7,12 +7,12 @@ use squall_manifest_model::{Method, Model, Workload};
 use squall_objects::escape::visible;
 
 use super::data::WorkloadReport;
-use super::phrases;
 use super::row::{ClientRow, Row};
 use crate::check::Check;
 use crate::engine::TargetOutcome;
 use crate::finding::{Finding, Severity, Status};
 use crate::observation::{Cause, ClientKind, ClientObservation, Observation, describe_cause_kind};
+use crate::phrases;
 
 /// Returns the finding that keeps a workload from working at all, if there is one.
 pub fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {

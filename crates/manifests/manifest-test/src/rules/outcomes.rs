@@ -11,7 +11,7 @@ use squall_workload::fact::Evidence;
 use super::evidence::decide_severity;
 use crate::application::{Origin, TracedFailure, check_of, old_version};
 use crate::cause::{Cause, locate};
-use crate::finding::{Finding, Severity, Status, Symptom};
+use crate::finding::{Finding, Severity, Standing, Status, Symptom};
 use crate::rule::{Property, Repair, Rule};
 
 /// The maximum number of affected callers that a finding lists. The limit also applies to the listed causes.
@@ -103,10 +103,13 @@ fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
         is_temporary: failure.is_temporary,
         failure: Some(failure.clone().into()),
         details: describe_cause(traced).chain(affected(failure)).collect(),
-        status: if matches!(origin, Origin::OldVersion) { Status::Existing } else { Status::New },
+
         aliases: former_names(rules, *rule, traced),
         ..Finding::new(*rule, site.object.to_string(), location, failure.sentence())
     };
+    if matches!(origin, Origin::OldVersion) {
+        finding.set_standing(Standing::Existing);
+    }
     let waits_for_own_pods = failure.is_stuck && failure.depends_on.contains(&failure.subject);
     if finding.status == Status::Existing && waits_for_own_pods && failure.event == Event::Deploy {
         finding.warn_of_old_blocker();

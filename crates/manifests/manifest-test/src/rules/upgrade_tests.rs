@@ -249,7 +249,9 @@ fn hook_that_has_always_hung_is_an_existing_finding() {
     for (proxy, status) in [("cloud-sql-proxy", Status::Existing), ("«busybox|cloud-sql-proxy»", Status::New)] {
         let [old, new] = versions(&job("helm.sh/hook: pre-upgrade", &format!("}}, {{name: b, image: {proxy}")));
         let mut found = findings(&old, &new, HELM);
-        existing::mark(&Transition::of(&upgraded(&old, &new, HELM)).unwrap(), &[], &[], &mut found);
+        let model = upgraded(&old, &new, HELM);
+        existing::Observed { transition: &Transition::of(&model).unwrap(), before: &[], after: &[] }
+            .compare(Vec::new(), &mut found);
         assert_eq!(found.iter().map(|finding| finding.status.clone()).collect::<Vec<_>>(), [status]);
     }
 }

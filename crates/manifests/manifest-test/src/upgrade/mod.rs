@@ -17,5 +17,5 @@ mod scope;
 pub mod transition;
 
 pub use release::{Item, Release};
-pub use scope::{attach, attach_like};
+pub use scope::{attach, attach_like, model_of};
 pub use transition::{Fate, Transition};

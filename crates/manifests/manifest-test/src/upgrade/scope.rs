@@ -27,6 +27,14 @@ const LOCAL_KINDS: [&str; 10] = [
     "StatefulSet",
 ];
 
+/// Builds the model of a target, with the upgrade from or to its other version.
+#[must_use]
+pub fn model_of(target: Target, context: &Context) -> Model {
+    let mut model = Model::new(target, context);
+    attach(&mut model, context);
+    model
+}
+
 /// Sets `model.upgrade`, if the manifests have another version to compare with.
 pub fn attach(model: &mut Model, context: &Context) {
     model.upgrade = paired(model, context);

@@ -7,13 +7,18 @@ use std::path::{Path, PathBuf};
 use squall_collections::Order;
 
 use crate::boundary::Boundary;
+use crate::sources::git::repository_name;
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::request::Request;
 use crate::sources::{helm, paths};
 use crate::target::{Document, Target, may_share_cluster};
 
 /// The objects of all [targets](crate::target), by kind and name.
-pub struct Catalog<'a>(HashMap<String, Vec<Listed<'a>>>);
+pub struct Catalog<'a> {
+    objects: HashMap<String, Vec<Listed<'a>>>,
+    /// The names of the repositories that are both a `GitRepository` and a remote of the checkout.
+    pub own_repositories: HashSet<String>,
+}
 
 struct Listed<'a> {
     target: &'a Target,
@@ -41,14 +46,16 @@ pub struct Roots {
 
 impl<'a> Catalog<'a> {
     /// Lists the objects of the targets.
-    pub fn new(targets: &'a [Target]) -> Self {
+    pub fn new(targets: &'a [Target], remotes: &HashSet<String>) -> Self {
         let mut objects: HashMap<_, Vec<_>> = HashMap::new();
         for target in targets {
             for document in target.documents.iter().filter(|it| is_referable(it.kind())) {
                 objects.entry(document.title()).or_default().push(Listed { target, document });
             }
         }
-        Self(objects)
+        let sources = objects.values().flatten().filter(|it| it.document.kind() == "GitRepository");
+        let names = sources.map(|it| repository_name(it.document.text("/spec/url")));
+        Self { own_repositories: names.filter(|name| remotes.contains(name)).collect(), objects }
     }
 
     /// Finds the object that the target `from` refers to. An empty namespace matches any namespace, because Flux may
@@ -77,7 +84,7 @@ impl<'a> Catalog<'a> {
             let shared = it.target.name.split('/').filter(|part| from.name.split('/').any(|own| own == *part));
             (it.target.name == from.name, it.target.shares_environment(from), shared.count(), &it.target.name)
         };
-        self.0.get(title)?.iter().filter(is_visible).max_by_key(closeness)
+        self.objects.get(title)?.iter().filter(is_visible).max_by_key(closeness)
     }
 }
 

@@ -12,6 +12,7 @@ use super::scope::Scope;
 use super::{argo, flux};
 use crate::customization::Customization;
 use crate::deploy_tool::DeployTool;
+use crate::sources::git::repository_name;
 use crate::sources::workload::items;
 use crate::sources::{helm, kustomize, paths};
 use crate::target::Document;
@@ -204,11 +205,11 @@ pub fn reads_work_tree(object: &Document, scope: &Scope<'_>) -> bool {
     if reference["kind"] != "GitRepository" || source.and_then(flux::pinned_revision).is_some() {
         return false;
     }
-    let repository = |source: &Document| {
-        source.text("/spec/url").trim_end_matches('/').trim_end_matches(".git").rsplit('/').next().map(str::to_owned)
-    };
+    let repository = |source: &Document| repository_name(source.text("/spec/url"));
+    let known = &scope.catalog.own_repositories;
     match source.zip(scope.catalog.find(scope.target, BOOTSTRAP_SOURCE, "")) {
         Some((source, own)) => repository(source) == repository(own),
+        None if !known.is_empty() && source.is_some_and(|it| !known.contains(&repository(it))) => false,
         // The path `.` exists in every repository, so it does not show that the source is this repository.
         None => flux::title(reference) == BOOTSTRAP_SOURCE || !paths::is_root(object.text("/spec/path")),
     }

@@ -29,8 +29,12 @@ fn installations(header: &str, specs: &[&str]) -> String {
     let own_sources = &HashSet::new();
     let describe = |spec: &&str| {
         let targets = [target("apps", &format!("{header}\nspec: {{{spec}}}")), target("sources", SOURCES)];
-        let scope =
-            Scope { catalog: &Catalog::new(&targets), target: &targets[0], roots: Roots::of(&request), own_sources };
+        let scope = Scope {
+            catalog: &Catalog::new(&targets, own_sources),
+            target: &targets[0],
+            roots: Roots::of(&request),
+            own_sources,
+        };
         let line = releases(&targets[0].documents[0], &scope).remove(0).installation.map(|it| {
             let chart = match it.chart {
                 ChartSource::Local(path) => path.display().to_string(),

@@ -11,6 +11,7 @@ use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
 use super::tree::OldTree;
 use super::{lasting_errors, objections, pairs, removals, unknown};
+use crate::base::{Breakage, OwnerChange};
 use crate::files::FileUse;
 use crate::sources::job::Source;
 use crate::sources::request::{Discovery, Request};
@@ -27,6 +28,8 @@ pub struct OldVersion {
     /// The paths and options from the old `squall.yaml`, with the paths resolved against the new version's directory.
     /// They are used to detect a change that edits a file and also excludes that file from the test.
     pub earlier_requests: Vec<Request>,
+    /// The names of the only targets to compare; `None` for all. The result for any other target has no meaning.
+    pub only: Option<HashSet<String>>,
 }
 
 /// Finds the targets that differ between two versions, and gives each its old version.
@@ -35,7 +38,7 @@ pub struct OldVersion {
 /// Fails in the same cases as [`discover`](crate::sources::discover). Also fails if nothing can be read from the old
 /// version that the user named.
 pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Result<Discovery> {
-    let OldVersion { tree, requests: mut old, earlier_requests } = old;
+    let OldVersion { tree, requests: mut old, earlier_requests, only } = old;
     tree.separate(&mut requests, &mut old);
     // If the user names a single chart and its old version, test the upgrade even if the two are identical. Some charts
     // cannot be upgraded to themselves.
@@ -46,8 +49,10 @@ pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Res
     let has_chart = new.jobs.iter().any(|job| matches!(job.source, Source::Chart(_)));
     ensure!(has_chart || !tree.is_same_files(), "--from-values and --from-set need a chart, and none was found");
     let old = Version::list(&old, &|name| paths::display(&tree.to_new(Path::new(name)))).await;
-    let old = old.map_err(|error| anyhow!(tree.describe(&format!("{error:#}")))).context("reading the old version")?;
-    let mut comparison = Comparison::render_both(new, old, tree).await?;
+    let mut old =
+        old.map_err(|error| anyhow!(tree.describe(&format!("{error:#}")))).context("reading the old version")?;
+    old.remotes.clone_from(&new.remotes);
+    let mut comparison = Comparison::render_both(new, old, tree, only).await?;
     (comparison.requests, comparison.earlier_requests) = (requests, earlier_requests);
     comparison.account_for_files();
     let definitions = surroundings::definitions(&comparison.requests).await?;
@@ -64,6 +69,7 @@ impl Comparison {
             version.record_targets();
         }
         let changed = self.changed_files();
+        self.base.changed_files = changed.uses.iter().map(|(file, _)| file.clone()).collect();
         let Self { new, tree, .. } = self;
         let is_changed = |skipped: &Skipped| {
             // A skipped kustomization is also reported when a file that it lists has changed.
@@ -89,7 +95,13 @@ impl Comparison {
             surroundings::overlaps(&self.old.targets).into_iter().map(|it| it.what).collect();
         let is_changed =
             |it: &Skipped| !old_overlaps.contains(&it.what) || self.tree.has_changed(Path::new(&it.location.file));
-        self.new.skipped.extend(surroundings::overlaps(&self.new.targets).into_iter().filter(is_changed));
+        let overlaps = Vec::from_iter(surroundings::overlaps(&self.new.targets).into_iter().filter(is_changed));
+        let existing = self
+            .existing_gaps()
+            .into_iter()
+            .chain(overlaps.iter().filter(|it| old_overlaps.contains(&it.what)).cloned());
+        self.base.existing_gaps.extend(existing);
+        self.new.skipped.extend(overlaps);
         let (new, old) = (&mut self.new, &mut self.old);
         let is_single = |version: &Version| version.targets.len() == 1 && gaps(version).is_empty();
         let is_named_pair = self.tree.export.is_none() && self.base.unchanged.is_empty();
@@ -127,10 +139,13 @@ impl Comparison {
     /// Records which tool deploys each target. Reports each changed `Application` or Flux `Kustomization` that is not
     /// tested.
     fn assign_tools(&mut self) {
-        self.old.assign_tools();
+        let untested: HashSet<_> = self.old.assign_tools().into_iter().map(|sync| sync.skipped.what).collect();
         let old: HashSet<_> = self.old.targets.iter().flat_map(|it| &it.delegated).map(|it| &it.json).collect();
         let changed = self.new.assign_tools().into_iter().filter(|sync| !old.contains(&sync.object));
-        self.new.skipped.extend(changed.map(|sync| sync.skipped));
+        for skipped in changed.map(|sync| sync.skipped) {
+            self.base.existing_gaps.extend(untested.contains(&skipped.what).then(|| skipped.clone()));
+            self.new.skipped.push(skipped);
+        }
     }
 
     fn add_result(&mut self, Pair { mut new, previous }: Pair) {
@@ -138,6 +153,20 @@ impl Comparison {
             let list =
                 if unknown::is_changed(part, &previous) { &mut self.new.skipped } else { &mut self.base.tolerated };
             list.push(part.skipped.clone());
+            if !matches!(&previous, Previous::Known(old) if old.unknown.len() < new.unknown.len()) {
+                self.base.existing_gaps.push(part.skipped.clone());
+            }
+        }
+        if let Previous::Known(old) = &previous
+            && old.delegated.iter().map(|it| &it.json).ne(new.delegated.iter().map(|it| &it.json))
+        {
+            let place = new.place().to_owned();
+            self.base.owner_changes.push(OwnerChange {
+                place,
+                is_pruned: new.tool.prunes(),
+                old: old.delegated.clone(),
+                new: new.delegated.clone(),
+            });
         }
         match previous {
             Previous::Known(old) if !pairs::needs_test(&new, &old, &self.new) => {
@@ -148,12 +177,20 @@ impl Comparison {
                 old.documents.iter_mut().for_each(|document| document.file = self.tree.describe(&document.file));
                 new.other_version = Some(OtherVersion::Previous(Arc::from(old)));
             }
-            Previous::Unreadable(reason) => self.base.tolerated.push(Skipped {
-                what: format!("the upgrade of {}", new.name),
-                location: workload::main_document(&new)
-                    .map_or_else(|| paths::first_line(Path::new(&new.name)), |document| document.location("")),
-                reason: format!("the old version cannot be read: {}", self.tree.describe(&reason)),
-            }),
+            Previous::Unreadable(reason) => {
+                let skipped = Skipped {
+                    what: format!("the upgrade of {}", new.name),
+                    location: workload::main_document(&new)
+                        .map_or_else(|| paths::first_line(Path::new(&new.name)), |document| document.location("")),
+                    reason: format!("the old version cannot be read: {}", self.tree.describe(&reason)),
+                };
+                self.base.tolerated.push(skipped.clone());
+                let is_certain =
+                    ![&new.name].into_iter().chain(&new.owners).any(|name| self.old.unrendered.contains_key(name));
+                self.base
+                    .broken
+                    .insert(new.name.clone(), Breakage { is_certain, skipped: Some(skipped), ancestor: None });
+            }
             Previous::NotCompared(_) => {}
         }
         self.new.targets.push(new);

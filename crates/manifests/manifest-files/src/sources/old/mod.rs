@@ -9,11 +9,12 @@
 //! 5. `comparison` keeps the targets that changed.
 //!
 //! `changed_files` records how the test covers each changed file. `unknown` accounts for the parts that cannot be
-//! rendered, and `objections` finds the mistakes that only the files show.
+//! rendered, and `gaps` decides which of them are old. `objections` finds the mistakes that only the files show.
 
 mod changed_files;
 mod comparison;
 mod dependencies;
+mod gaps;
 mod interest;
 mod lasting_errors;
 mod moves;

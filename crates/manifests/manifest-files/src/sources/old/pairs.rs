@@ -4,6 +4,7 @@
 //! it gets copies of them from other targets.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
 use futures_util::FutureExt;
 
@@ -15,7 +16,7 @@ use crate::sources::identity::have_same_objects;
 use crate::sources::surroundings::Offers;
 use crate::sources::version::Version;
 use crate::sources::{helm, surroundings, tool};
-use crate::target::{Input, Target};
+use crate::target::{Input, OtherVersion, Target};
 
 /// Renders the upgrade of each pair, and adds the borrowed objects to both versions.
 pub async fn complete(pairs: &mut [Pair], version: &Version, definitions: &Target, tree: &OldTree) {
@@ -111,5 +112,20 @@ fn share(pairs: &mut [Pair], definitions: &Offers, version: &Version) {
         new_offers.lend(new, &old.documents);
         definitions.lend(new, &old.documents);
         definitions.lend(old, &new.documents);
+    }
+}
+
+impl Target {
+    /// Returns this version as an upgrade from `old`, without what was found in a comparison with any other version.
+    #[must_use]
+    pub fn replacing(&self, old: &Self) -> Self {
+        let old = Self { other_version: None, objections: Vec::new(), ..old.clone() };
+        Self {
+            objections: crate::operators::unreadable_seals(self, std::slice::from_ref(&old)),
+            other_version: Some(OtherVersion::Previous(Arc::new(old))),
+            refusal: None,
+            lost_values: Vec::new(),
+            ..self.clone()
+        }
     }
 }

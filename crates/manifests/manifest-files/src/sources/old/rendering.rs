@@ -29,6 +29,8 @@ pub struct Comparison {
     pub new: Version,
     pub old: Version,
     pub tree: OldTree,
+    /// See [`OldVersion::only`](super::OldVersion::only).
+    pub only: Option<HashSet<String>>,
 
     /// The jobs and targets with the same input in both versions. Maps the new name to the old one.
     pub twins: HashMap<String, String>,
@@ -48,10 +50,15 @@ struct Due {
 
 impl Comparison {
     /// Renders what the change may affect. The other jobs stay unrendered.
-    pub async fn render_both(new: Version, old: Version, tree: OldTree) -> anyhow::Result<Self> {
+    pub async fn render_both(
+        new: Version,
+        old: Version,
+        tree: OldTree,
+        only: Option<HashSet<String>>,
+    ) -> anyhow::Result<Self> {
         let values = new.jobs.iter().filter_map(|job| Some((job.name.clone(), values_files(job)?))).collect();
-        let base = Base { name: tree.name.clone(), ..Base::default() };
-        let mut comparison = Self { new, old, tree, values, base, ..Self::default() };
+        let base = Base { name: tree.name.clone(), commit: tree.commit.clone(), ..Base::default() };
+        let mut comparison = Self { new, old, tree, only, values, base, ..Self::default() };
         let mut rounds = Rounds { workspace: &Workspace::default(), own_sources: HashSet::new() };
         let mut restored = HashSet::new();
         loop {
@@ -119,16 +126,18 @@ impl Comparison {
     async fn affected(&mut self) -> Option<Due> {
         let twins = self.unrendered_twins();
         let old_names: HashSet<&String> = twins.values().collect();
+        let is_wanted = |job: &Job| self.only.as_ref().is_none_or(|names| names.contains(&job.name));
         let mut due = Due {
-            new: self.new.select(|job, _| !twins.contains_key(&job.name)),
-            old: self.old.select(|job, _| !old_names.contains(&job.name)),
+            new: self.new.select(|job, _| is_wanted(job) && !twins.contains_key(&job.name)),
+            old: self.old.select(|job, _| is_wanted(job) && !old_names.contains(&job.name)),
         };
-        if due.new.is_empty() && due.old.is_empty() && !twins.is_empty() {
+        if due.new.is_empty() && due.old.is_empty() && !self.new.jobs.is_empty() {
             let disowned = Consequences::of(&self.old, &self.new, &self.tree).targets;
             due.old = self.old.select(|job, _| disowned.contains(&job.name));
             for interest in Interest::of_change(&self.new, &self.old, &self.twins) {
                 due.new.extend(interest.select(&self.new).await);
             }
+            due.old.extend(self.old.select(|job, _| due.new.contains(&job.name)));
         }
         (!due.new.is_empty() || !due.old.is_empty()).then_some(due)
     }

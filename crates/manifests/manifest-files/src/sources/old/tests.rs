@@ -22,7 +22,12 @@ async fn changes(files: &[(&str, &str)]) -> Vec<String> {
     let tree = Tree::new(files);
     let requests = vec![tree.request(&["new"])];
     let old = OldTree::at_paths(&[tree.path("new")], &[tree.path("old")], &tree.boundary()).unwrap();
-    let old = OldVersion { requests: old.relocate(requests.clone()), earlier_requests: requests.clone(), tree: old };
+    let old = OldVersion {
+        requests: old.relocate(requests.clone()),
+        earlier_requests: requests.clone(),
+        tree: old,
+        only: None,
+    };
     let found = compare(requests, old).await.unwrap();
     let base = found.base.unwrap();
     let unchanged = base.unchanged.iter().map(|name| format!("{name} is unchanged"));

@@ -23,6 +23,7 @@ const LIBRARY_DIRECTORIES: [&str; 3] = [".venv", "imports", "vendor"];
 pub struct OldTree {
     /// The name by which the user knows the old version.
     pub(super) name: String,
+    pub(super) commit: Option<String>,
     pub(super) workspace: Workspace,
     /// The temporary directory with the exported git revision; `None` if the old version is not a revision.
     pub(super) export: Option<PathBuf>,
@@ -95,7 +96,7 @@ impl OldTree {
         let commit = git.merge_base(revision).await?;
         let is_hash = revision.len() >= 40 && revision.chars().all(|c| c.is_ascii_hexdigit());
         let name = if is_hash { format!("{revision:.12}") } else { revision.to_owned() };
-        let mut tree = Self { name, ignored: git.ignored().await?, ..Self::default() };
+        let mut tree = Self { name, commit: Some(commit.clone()), ignored: git.ignored().await?, ..Self::default() };
         let real_root = git.root.canonicalize().context("reading the repository")?;
         for path in &tested {
             let leads_outside = path.canonicalize().is_ok_and(|real| !real.starts_with(&real_root));

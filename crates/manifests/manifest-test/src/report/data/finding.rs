@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use crate::check::Check;
-use crate::finding::Severity;
+use crate::finding::{Severity, Standing};
 use crate::report::impact::Impact;
 use crate::rule::Rule;
 
@@ -18,6 +18,9 @@ pub struct FindingReport {
     pub severity: Severity,
     /// Whether the user has accepted the finding.
     pub status: FindingStatus,
+    /// How the finding compares with the old version. It is absent unless a change is tested.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub standing: Option<Standing>,
     /// The reason that `squall.yaml` gives for ignoring the finding.
     pub reason: Option<String>,
     /// The name of the chart, overlay or group of manifests.
@@ -63,7 +66,7 @@ pub enum FindingStatus {
     New,
     /// The finding is in the baseline, a file that lists known errors.
     Known,
-    /// The old version has the finding too. This status occurs only in a test of a change.
+    /// The tested change does not answer for the finding. `standing` says why.
     Existing,
     /// `squall.yaml` ignores the finding.
     Ignored,
@@ -181,6 +184,7 @@ impl FindingReport {
     pub(crate) fn label(&self) -> &'static str {
         match (self.status, self.severity) {
             (FindingStatus::Known, _) => "KNOWN",
+            (FindingStatus::Existing, _) if self.standing == Some(Standing::Unknown) => "UNCOVERED",
             (FindingStatus::Existing, _) => "EXISTING",
             (FindingStatus::Ignored, _) => "IGNORED",
             (FindingStatus::New, Severity::Error) => "ERROR",

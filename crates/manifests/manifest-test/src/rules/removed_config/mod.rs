@@ -74,7 +74,8 @@ fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
                     "Use two releases. Keep the old name beside the new one in this release, and remove it in the next."
                 }
             };
-            findings.extend(finding.map(|finding| finding.advice_if(is_generated).with_decision(text, Vec::new())));
+            let finding = finding.map(|finding| Finding { is_temporary: true, ..finding });
+findings.extend(finding.map(|finding| finding.advice_if(is_generated).with_decision(text, Vec::new())));
         }
     }
     findings

@@ -1,7 +1,7 @@
 //! The rule `singleton`.
 
 use crate::finding::Finding;
-use crate::rule::{Declaration, Proof, Rule};
+use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::basis;
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
@@ -14,6 +14,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
+    properties: &[Property::NotesOutage],
     ..Declaration::STABLE
 });
 

@@ -20,7 +20,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::Upgrade],
     proof: Proof::Manifests,
-    properties: &[Property::Harms(Harm::StuckRelease)],
+    properties: &[Property::Harms(Harm::StuckRelease), Property::OnlyDelays],
     ..Declaration::STABLE
 });
 

@@ -1,0 +1,156 @@
+//! Reconsiders the errors of a repair or a revert. The old version is the evidence for many errors, which is wrong if the old
+//! version is the mistake. The nearest ancestor that works is then the evidence.
+
+use squall_manifest_files::target::Target;
+use squall_manifest_model::Model;
+
+use super::{TargetOutcome, examine_aside};
+use crate::application::old_version;
+use crate::check::Check;
+use crate::finding::{Finding, Severity, Standing};
+use crate::harm;
+use crate::history::{Ancestor, History};
+use crate::options::Options;
+use crate::rule::{Harm, Property};
+use crate::runner::Runner;
+use crate::upgrade::{Transition, model_of};
+
+/// The checks that show whether a version works.
+const CHECKS: [Check; 2] = [Check::Upgrade, Check::Application];
+
+/// What went wrong in the step from one version to the next.
+struct Step {
+    /// The errors whose harm lasts.
+    errors: Vec<Finding>,
+    /// Whether the cluster refused the later version, and so never ran it.
+    is_refused: bool,
+}
+
+/// Corrects the standing of the errors of `target` if its old version is broken, or if the change restores an earlier one.
+pub async fn reconsider(
+    target: &mut TargetOutcome,
+    history: &mut History,
+    options: &Options,
+    runner: &mut Runner<'_>,
+) -> anyhow::Result<()> {
+    let model = &target.model;
+    let is_rebased = options.base.as_ref().is_some_and(|base| base.broken.contains_key(&model.target.name));
+    let is_hopeless = target.findings.iter().any(|it| it.fails() && breaks(target, it) && !rests_on_base(model, it));
+    let is_due =
+        target.findings.iter().any(is_in_question) && !is_hopeless && !is_rebased && !model.has_real_containers();
+    let Some(base) = old_version(model).filter(|_| is_due).map(|old| &old.target) else { return Ok(()) };
+    let may_be_repair = target.findings.iter().any(|it| is_in_question(it) && rests_on_base(model, it));
+    let mut commits = history.commits_of_change().await.into_iter();
+    'ancestors: while let Some(commit) = commits.next() {
+        let mut promising = history.may_undo_edits_since(&commit).await.then_some(commit).into_iter();
+        let Some(ancestor) = history.next(&mut promising, &model.target, &options.context).await else { continue };
+        let Some(earlier) = old_version(&ancestor.upgrade).filter(|_| may_be_repair || ancestor.is_restored) else {
+            continue;
+        };
+        let to_base = step(&earlier.target, base, options, runner).await?;
+        if !ancestor.is_restored && to_base.errors.is_empty() {
+            continue;
+        }
+        // Two versions that disagree each look broken from the other. An older one that agrees with the base decides.
+        let mut remaining = commits.clone();
+        while !to_base.errors.is_empty()
+            && let Some(older) = history.next(&mut remaining, &model.target, &options.context).await
+            && let Some(older) = old_version(&older.upgrade)
+        {
+            if !step(&older.target, &earlier.target, options, runner).await?.errors.is_empty()
+                && step(&older.target, base, options, runner).await?.errors.is_empty()
+            {
+                continue 'ancestors;
+            }
+        }
+        return settle(target, ancestor, to_base, options, runner).await;
+    }
+    Ok(())
+}
+
+/// Whether a finding, or its standing, might be different with another old version.
+fn rests_on_base(model: &Model, finding: &Finding) -> bool {
+    finding.standing == Standing::Unknown
+        || finding.checks.iter().any(|check| check.has_two_versions() || check.is_of_application())
+        || model.target.objections.iter().any(|objection| objection.location == finding.location)
+}
+
+/// Whether a finding leaves its version broken.
+fn breaks(target: &TargetOutcome, finding: &Finding) -> bool {
+    target.harm(finding).is_lasting() && finding.checks != [Check::Rollback] && !finding.rule.has(Property::OnlyDelays)
+}
+
+fn is_in_question(finding: &Finding) -> bool {
+    finding.fails() || (finding.severity == Severity::Error && finding.standing == Standing::Unknown)
+}
+
+async fn step(old: &Target, new: &Target, options: &Options, runner: &mut Runner<'_>) -> anyhow::Result<Step> {
+    let options = Options { checks: CHECKS.to_vec(), ..options.clone() };
+    let outcome = examine_aside(model_of(new.replacing(old), &options.context), &options, runner).await?;
+    let errors = outcome.findings.iter().filter(|it| it.fails() && breaks(&outcome, it));
+    Ok(Step { errors: errors.cloned().collect(), is_refused: is_refused(&outcome.model) })
+}
+
+/// Leaves the change with the errors that are new since `ancestor`, and with the harm that leaving the base does.
+async fn settle(
+    target: &mut TargetOutcome,
+    ancestor: Ancestor,
+    mut to_base: Step,
+    options: &Options,
+    runner: &mut Runner<'_>,
+) -> anyhow::Result<()> {
+    let since = match ancestor.is_restored {
+        true => TargetOutcome::default(),
+        false => examine_aside(ancestor.upgrade, options, runner).await?,
+    };
+    // An error that the new version keeps was probably intended, or has been dealt with by hand.
+    to_base.errors.retain(|error| {
+        !since.findings.iter().any(|it| it.fails() && it.rule == error.rule && it.object == error.object)
+    });
+    if !ancestor.is_restored && to_base.errors.is_empty() {
+        return Ok(());
+    }
+    let decide = |it: &Finding| match is_in_question(it) && !is_caused_by_leaving(target, it, &to_base) {
+        true => standing_since(target, it, &since),
+        false => it.standing,
+    };
+    let standings = Vec::from_iter(target.findings.iter().map(decide));
+    for (finding, standing) in
+        target.findings.iter_mut().zip(standings).filter(|(it, standing)| it.standing != *standing)
+    {
+        finding.set_standing(standing);
+        finding.details.push(format!("compared with {}, the nearest earlier version that works", ancestor.name));
+    }
+    to_base
+        .errors
+        .retain(|it| it.rule.harm() != Some(Harm::LostData) && target.fixed.iter().all(|known| known.rule != it.rule));
+    target.fixed.extend(to_base.errors);
+    target.ancestor = Some(ancestor.name);
+    Ok(())
+}
+
+/// Whether going back does the harm, rather than being back.
+fn is_caused_by_leaving(target: &TargetOutcome, finding: &Finding, to_base: &Step) -> bool {
+    let (harm, is_of_upgrade) = (target.harm(finding), finding.checks.contains(&Check::Upgrade));
+    if !to_base.errors.is_empty() {
+        return is_of_upgrade && (harm == Harm::LostData || (is_refused(&target.model) && !to_base.is_refused));
+    }
+    let loss = finding.workload.and_then(|index| harm::loss(finding, &[], &target.behaviors[index]));
+    breaks(target, finding) || (is_of_upgrade && loss.is_some_and(|it| it.outage.as_secs() > 0))
+}
+
+/// Returns the standing of a finding according to `since`, the test of the upgrade from the ancestor.
+fn standing_since(target: &TargetOutcome, finding: &Finding, since: &TargetOutcome) -> Standing {
+    let has_predecessor = |index: usize| since.model.predecessor(&since.model.workloads[index]).is_some();
+    // Against another version, the same mistake may fall to another rule.
+    let is_still_broken = || since.findings.iter().any(|it| it.fails() && breaks(since, it));
+    match since.counterpart(finding).filter(|it| it.fails()) {
+        Some(again) if again.workload.is_some_and(has_predecessor) => again.standing,
+        None if !(breaks(target, finding) && is_still_broken()) => Standing::Existing,
+        Some(_) | None => finding.standing,
+    }
+}
+
+fn is_refused(model: &Model) -> bool {
+    Transition::of(model).is_some_and(|transition| transition.fails)
+}

@@ -1,0 +1,133 @@
+//! The difference between two versions of an object, as a unified diff of their YAML without any credential.
+//!
+//! Credentials are masked in the objects rather than in the diff, where a line may lack the key or the kind that marks it.
+
+use std::time::Duration;
+
+use serde_json::Value;
+use similar::TextDiff;
+use squall_api::manifest::to_yaml;
+use squall_objects::escape::visible;
+use squall_why::{MASK, is_credential_name};
+
+use crate::redaction::SecretValues;
+
+/// After this long, the comparison settles for a longer diff.
+const TIMEOUT: Duration = Duration::from_secs(1);
+/// The fields of a Secret, or of an object that generates one, whose values are all confidential.
+const SECRET_FIELDS: [&str; 5] =
+    ["data", "encryptedData", "kubectl.kubernetes.io/last-applied-configuration", "sops", "stringData"];
+
+/// How much is known to be confidential at a place in an object.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Secrecy {
+    /// Only what looks like a credential.
+    Ordinary,
+    /// Also the [`SECRET_FIELDS`].
+    InSecret,
+    /// Every value.
+    Total,
+}
+
+/// Returns the diff. A version that does not exist is `Value::Null`.
+pub fn object_diff(old: &Value, new: &Value, secrets: &SecretValues) -> String {
+    let (mut old, mut new) = (old.clone(), new.clone());
+    let original = old.clone();
+    mask(&mut old, &Value::Null, Secrecy::Ordinary, secrets);
+    mask(&mut new, &original, Secrecy::Ordinary, secrets);
+    let [old, new] = [old, new].map(|it| if it.is_null() { String::new() } else { to_yaml(&it) });
+    let diff = TextDiff::configure().timeout(TIMEOUT).diff_lines(&old, &new).unified_diff().to_string();
+    diff.lines().map(|line| visible(line) + "\n").collect()
+}
+
+/// Masks the credentials in `value`. If that hides a difference from `before`, the mask says so.
+fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, secrets: &SecretValues) {
+    match value {
+        Value::Object(fields) => {
+            let text = |key: &str| fields.get(key).and_then(Value::as_str).unwrap_or_default();
+            let is_secret = secrecy == Secrecy::InSecret || text("kind").ends_with("Secret");
+            let is_credential = is_credential_name(text("name"));
+            for (key, field) in fields {
+                let is_confidential = secrecy == Secrecy::Total
+                    || (is_secret && !field.is_array() && SECRET_FIELDS.contains(&key.as_str()))
+                    || (is_credential && key == "value")
+                    || (is_credential_name(key) && !is_reference(field));
+                let ordinary = if is_secret { Secrecy::InSecret } else { Secrecy::Ordinary };
+                mask(field, &before[key], if is_confidential { Secrecy::Total } else { ordinary }, secrets);
+            }
+        }
+        Value::Array(items) => {
+            let mut follows_flag = false;
+            let has_same_length = before.as_array().is_some_and(|all| all.len() == items.len());
+            for (index, item) in items.iter_mut().enumerate() {
+                let own = if follows_flag { Secrecy::Total } else { secrecy };
+                follows_flag =
+                    item.as_str().is_some_and(|it| it.starts_with('-') && !it.contains('=') && is_credential_name(it));
+                mask(item, if has_same_length { &before[index] } else { &Value::Null }, own, secrets);
+            }
+        }
+        Value::String(_) | Value::Number(_) => {
+            let masked = |value: &Value| match value {
+                _ if secrecy == Secrecy::Total => MASK.into(),
+                // A chart's values may hold a whole Secret as text.
+                Value::String(text) if text.contains("kind: Secret") => MASK.into(),
+                Value::String(text) => Value::from(secrets.redacted(text)),
+                other => other.clone(),
+            };
+            let shown = masked(value);
+            let hides_change = !before.is_null() && before != value && masked(before) == shown;
+            *value = if hides_change { format!("{} (changed)", shown.as_str().unwrap_or(MASK)).into() } else { shown };
+        }
+        Value::Null | Value::Bool(_) => {}
+    }
+}
+
+/// Whether a field such as `secret` only names the place of a credential.
+fn is_reference(field: &Value) -> bool {
+    ["name", "secretName"].iter().any(|key| field.get(key).is_some()) && field.get("value").is_none()
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::manifest::parse;
+
+    use super::*;
+
+    fn diff(template: &str) -> String {
+        let [old, new] = ["x1", "x2"].map(|value| parse(&template.replace('%', value)).unwrap());
+        object_diff(&old, &new, &SecretValues::default())
+    }
+
+    #[test]
+    fn changed_credential_is_marked_but_not_shown() {
+        for template in [
+            "{kind: Secret, data: {a: %}}",
+            "{kind: Secret, stringData: {a: \"one\\n%\"}}",
+            "{kind: Secret, metadata: {annotations: {kubectl.kubernetes.io/last-applied-configuration: %}}}",
+            "{kind: SealedSecret, spec: {encryptedData: {a: %}}}",
+            "{env: [{name: DB_PASSWORD, value: %}]}",
+            "{env: [{name: DB, value: 'postgres://app:%@db'}]}",
+            "{args: [--token, %]}",
+            "{args: [--token=%]}",
+            "{kind: ConfigMap, data: {app.ini: \"a = b\\npassword = %\\n\"}}",
+            "{values: {auth: {apiKey: %}, credentials: {admin: %}, extraObjects: [{kind: Secret, data: {a: %}}]}}",
+            "{values: \"extra:\\n- kind: Secret\\n  data: {a: %}\"}",
+        ] {
+            let diff = diff(template);
+            assert!(diff.contains("(changed)") && !diff.contains("x1") && !diff.contains("x2"), "{template}\n{diff}");
+        }
+    }
+
+    #[test]
+    fn ordinary_values_and_references_are_shown() {
+        for template in [
+            "{image: 'web:%'}",
+            "{kind: ConfigMap, data: {color: %}}",
+            "{volumes: [{secret: {secretName: %}}]}",
+            "{env: [{name: DB_PASSWORD, valueFrom: {secretKeyRef: {name: db, key: %}}}]}",
+        ] {
+            let diff = diff(template);
+            assert!(diff.contains("x1") && diff.contains("x2"), "{template}\n{diff}");
+        }
+    }
+}

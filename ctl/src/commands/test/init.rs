@@ -1,0 +1,63 @@
+//! `--init`: writes a project file, says how much of the repository can be tested, and prints a workflow.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+
+use squall_cluster::own_name;
+use squall_ctl_core::failure::Failure;
+use squall_ctl_core::output::line;
+use squall_manifest_files::sources::{Request, Role, discover};
+use squall_manifest_model::{Context, Model};
+use squall_manifest_test::project::{self, FILE_NAME, WORKFLOW};
+use squall_manifest_test::report::{describe_skipped, visible};
+use squall_objects::escape::shell_word;
+
+use super::usage_error;
+
+pub async fn run(mut request: Request) -> Result<(), Failure> {
+    if Path::new(FILE_NAME).symlink_metadata().is_ok() {
+        return Err(usage_error(format!("{FILE_NAME} already exists; edit it, or remove it first")));
+    }
+    if request.paths.is_empty() {
+        request.paths.push(".".into());
+    }
+    let found =
+        discover(std::slice::from_ref(&request), Role::New).await.map_err(|error| usage_error(format!("{error:#}")))?;
+    let models = Vec::from_iter(found.targets.into_iter().map(|target| Model::new(target, &Context::default())));
+    let mut file =
+        File::create_new(FILE_NAME).map_err(|error| usage_error(format!("creating {FILE_NAME}: {error}")))?;
+    let template = project::template(&request, &models);
+    file.write_all(template.as_bytes()).map_err(|error| Failure::error(format!("writing {FILE_NAME}: {error}")))?;
+
+    let mut environments: BTreeMap<&str, usize> = BTreeMap::new();
+    for model in &models {
+        match &model.target.environment {
+            Some(name) => *environments.entry(name).or_default() += model.workloads.len(),
+            None => line(&visible(&format!("found {}", model.target.name))),
+        }
+    }
+    environments
+        .iter()
+        .for_each(|(name, count)| line(&visible(&format!("found the environment {name} (workloads: {count})"))));
+    let errors = models.iter().flat_map(|model| &model.target.errors);
+    errors.for_each(|error| {
+        line(&visible(&format!("left out: {} (it cannot be read; the test says why)", error.location)));
+    });
+    let skipped = Vec::from_iter(models.iter().flat_map(|model| &model.skipped).chain(&found.skipped));
+    describe_skipped(&skipped).iter().for_each(|text| line(&format!("left out: {text}")));
+    line(&project::coverage(&models, &found.skipped));
+
+    line(
+        "\nTo test each pull request, save this as .github/workflows/squall.yml, and replace SQUALL_URL with the URL that",
+    );
+    line("you cloned Squall from:\n");
+    let paths = Vec::from_iter(request.paths.iter().map(|path| shell_word(&path.to_string_lossy()))).join(" ");
+    line(&WORKFLOW.replace("squall test . ", &format!("squall test {} ", visible(&paths))));
+    line(&format!(
+        "wrote {FILE_NAME}, which accepts the downtime of single pods; review it, and run \"{} test\"",
+        own_name()
+    ));
+    Ok(())
+}
