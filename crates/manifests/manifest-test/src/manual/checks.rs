@@ -195,7 +195,7 @@ const APPLICATION: CheckText = CheckText {
     applies_to: "each target (a chart, an overlay or a set of manifests) that has changed, or that has network calls, \
         scripts, Jobs, stored data, workers with background tasks, or a quorum",
     problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
-        not where a new pod looks for it. See [the application](../../concepts/application.md).",
+        not where a new pod looks for it. See [the application](../../concepts/manifest-tests.md#the-application).",
     limits: "The check needs the simulation, so it is skipped for a target with real programs or images. Its runs \
         cannot be exported as scenario files.",
 };
