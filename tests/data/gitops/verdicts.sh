@@ -188,3 +188,73 @@ web 2 "$hook"; commit
 web 2 "$hook, ports: [{containerPort: 8080}]"
 change --only rollout
 has 'exit 0' 'error readiness' '"standing":"unknown"'
+
+## A repair answers for the data that a partly applied base has
+web 2; commit
+for mistake in "$(service Invalid_Name)" 'a: [ {apiVersion: v1, kind: Pod}'; do
+    printf -- '---\n%s\n' "$mistake" >>app/web.yaml; commit
+    put app/claim.yaml "$(claim data)"; commit
+    web 2; rm app/claim.yaml
+    change --deploy-tool argocd; has 'exit 1' 'error lost-data'; commit
+done
+
+## Scaling to zero makes a workload untestable
+web 2; commit; web 0
+change --allow-existing-gaps; has 'exit 4'
+
+## A revert passes although other objects have changed since
+put app/secret.yaml "$(secret a)"; web 2 "$(probe)"; commit
+rm app/web.yaml; commit
+put app/secret.yaml "$(secret a 'key: YQ==')"; commit
+git revert -n HEAD~1
+change --only rollout; has 'exit 0' 'error pre-stop'
+
+## An error that is merely hidden is not fixed
+web 2 "$(probe)"; commit
+web 2 "$(probe)" 'strategy: {type: Recreate}'; change --only rollout; has '"fixed":[]'
+put app/web.yaml "$(deployment web "$(probe)")"; change --only rollout; has '"fixed":[]'
+
+## Reloader restarts the pods whose configuration changes
+web 2 "$(reads db key)"; put app/secret.yaml "$(secret db 'key: b2xk')"
+sed -i '0,/name: web/s##&, annotations: {reloader.stakater.com/auto: "true"}#' app/web.yaml; commit
+put app/secret.yaml "$(secret db 'key: bmV3')"
+change; has '"restarts":["Deployment default/web"]'
+
+## The workflow runs where the project file is
+web 2; cd app
+show --init; has 'working-directory: app'
+
+## A chart that never rendered may fail at its next missing value, but not at a new mistake
+chart "$(secret a 'a: {{ .Values.c | b64enc }}')"; put chart/templates/z.yaml "$(secret z 'a: {{ .Values.d | b64enc }}')"; commit
+rm chart/templates/z.yaml
+result=$(squall test chart --base HEAD --allow-existing-gaps || :); has PASS
+put chart/templates/z.yaml $'\n{{ end }}'
+result=$(squall test chart --base HEAD --allow-existing-gaps || :); has FAIL
+
+## The revert of a new dependency passes
+web 2; commit
+web 2 'env: [{name: URL, value: "http://api:8080"}]'; put app/api.yaml "$(deployment api)" "$(service api)"; commit
+git revert -n HEAD; put app/secret.yaml "$(secret a)"
+change --deploy-tool argocd; has 'exit 0' 'error service-change'
+
+## A SealedSecret without a namespace may be deployed to any
+sealed() { put app/secret.yaml "$(object bitnami.com/v1alpha1 SealedSecret "$1" 'encryptedData: {a: AgA}')"; }
+sealed 'a, namespace: shop'; commit; sealed a
+change; has 'exit 0'
+change --namespace other; has 'exit 1'
+
+## A pull secret may have a name that no Secret can have
+put app/web.yaml "$(deployment web '' 'imagePullSecrets: [{name: myKey}]')" "$(service web)"
+show --only application; has PASS
+
+## A clear-text Secret that its kustomization does not list is a sample
+overlay app "$(deployment web "$(reads db key)")"; put app/sample.yaml "$(secret db 'other: YQ==')"
+run --only rollout; has 'exit 0' 'does not list'
+
+## A new Application takes no objects from the others
+stack() {
+    put "apps/$1.yaml" "$(application "$1" "path: $1" 'syncPolicy: {automated: {prune: true}}')"
+    put "$1/all.yaml" "$(deployment "$1" "$(reads shared key)")" "$(claim "$1")" "$(secret same "$1: YQ==")"
+}
+put apps/shared.yaml "$(secret shared 'key: YQ==')"; stack web; commit; stack api
+change --only rollout; has 'exit 0'; lacks lost-data '"object":"Application web"'

@@ -28,8 +28,8 @@ pub struct Base {
     pub existing_gaps: Vec<Skipped>,
     /// The targets whose old version cannot be deployed, by name.
     pub broken: BTreeMap<String, Breakage>,
-    /// The Flux and Argo CD objects that differ between the versions.
-    pub owner_changes: Vec<OwnerChange>,
+    /// The Flux and Argo CD objects of both versions, by their [place](Target::place).
+    pub owner_changes: BTreeMap<String, OwnerChange>,
 }
 
 /// What is known about a target whose old version cannot be deployed.
@@ -43,12 +43,10 @@ pub struct Breakage {
     pub ancestor: Option<String>,
 }
 
-/// Both versions of the Flux and Argo CD objects that one target defines.
-#[derive(Debug, Clone)]
+/// Both versions of the Flux and Argo CD objects in one place.
+#[derive(Debug, Clone, Default)]
 pub struct OwnerChange {
-    /// The name of the target's environment, or else that of the target.
-    pub place: String,
-    /// Whether the target's deploy tool deletes an object that leaves the manifests.
+    /// Whether the deploy tool deletes an object that leaves the manifests.
     pub is_pruned: bool,
     /// The old objects.
     pub old: Vec<Document>,

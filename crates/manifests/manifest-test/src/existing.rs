@@ -193,7 +193,11 @@ impl Observed<'_> {
     /// An error counts as fixed only if the new version had the chance to show it.
     fn is_fixed(&self, old: &Finding, findings: &[Finding]) -> bool {
         let was_tested = old.workload.is_none_or(|index| {
-            let after = self.transition.successor(index).map(|new| &self.after[new].observations);
+            let after = self
+                .transition
+                .successor(index)
+                .filter(|new| !self.is_merely_hidden(old, index, *new))
+                .map(|new| &self.after[new].observations);
             after.is_some_and(|after| !after.is_empty() && old.checks.iter().all(|check| after.contains_key(check)))
         });
         let is_hidden = |new: &Finding| new.is_defect() && (old.workload.is_some() || self.has_same_subject(old, new));
@@ -205,6 +209,22 @@ impl Observed<'_> {
                 is_hidden(new)
                     || (self.has_same_subject(old, new) && (new.rule == old.rule || self.loses_as_much(old, new)))
             })
+    }
+
+    /// Whether an old error does not show only because the new workload has no users, or behaves differently for another reason.
+    fn is_merely_hidden(&self, error: &Finding, old: usize, new: usize) -> bool {
+        let (before, after) = (&self.transition.old.model.workloads[old], &self.transition.new.model.workloads[new]);
+        let keeps_pattern = || {
+            let mut borrowed = self.after.to_vec();
+            borrowed[new] = self.before[old].clone();
+            rules::find(self.transition.new.model, &borrowed)
+                .iter()
+                .any(|it| it.rule == error.rule && it.workload == Some(new))
+        };
+        error.rule.has(Property::NeedsUsers)
+            && (before.role != after.role
+                || after.entry.is_none()
+                || (error.rule.proof == Proof::PatternAndRun && keeps_pattern()))
     }
 
     /// Whether the requests that `old` lost still fail, although another rule explains them now.

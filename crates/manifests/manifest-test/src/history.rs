@@ -7,13 +7,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use squall_manifest_files::base::{Base, Breakage};
+use squall_manifest_files::deploy_tool::Program;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Discovery, Git, OldTree, OldVersion, Request};
 use squall_manifest_files::target::{Input, Target};
 use squall_manifest_model::{Context, Model, ProblemKind};
 
+use crate::observation::Behavior;
 use crate::project::Project;
-use crate::upgrade::model_of;
+use crate::rule::Harm;
+use crate::rules;
+use crate::upgrade::{Transition, model_of};
 
 /// The number of earlier states of a target that are considered.
 const MAX_STATES: usize = 5;
@@ -80,7 +84,12 @@ impl History {
             let name = &model.target.name;
             let is_repair =
                 base.broken.contains_key(name) || (replaces_rejected(&model) && rejected(&model).is_empty());
-            let mut commits = if is_repair { self.commits_around(&model.target).await } else { Vec::new() }.into_iter();
+            let mut commits = if is_repair && !harms_applied_part(&model) {
+                self.commits_around(&model.target).await
+            } else {
+                Vec::new()
+            }
+            .into_iter();
             let Some(ancestor) = self.next(&mut commits, &model.target, context).await else {
                 kept.push(model);
                 continue;
@@ -153,6 +162,9 @@ impl History {
     ) -> Option<Ancestor> {
         for commit in commits {
             let Some(found) = self.comparison(&commit).await else { continue };
+            if found.base.as_ref()?.broken.contains_key(&target.name) {
+                continue;
+            }
             let (upgrade, is_restored) = match found.targets.iter().find(|it| it.name == target.name) {
                 Some(changed) => (changed.clone(), false),
                 None if target.documents.is_empty() || found.base.as_ref()?.unchanged.contains(&target.name) => {
@@ -186,6 +198,16 @@ impl History {
         let old = OldVersion { tree, requests: old, earlier_requests: Vec::new(), only: Some(self.names.clone()) };
         sources::compare(requests(&self.project), old).await
     }
+}
+
+/// Whether the change would lose data or be refused if the valid objects of the broken version are in the cluster. Only Flux is
+/// sure to have applied none of them.
+fn harms_applied_part(model: &Model) -> bool {
+    Transition::of(model).filter(|it| it.tool.program != Program::Flux).is_some_and(|transition| {
+        let findings = rules::of_transition(&transition, &vec![Behavior::default(); model.workloads.len()]);
+        !transition.rejections.is_empty()
+            || findings.iter().any(|it| it.fails() && it.rule.harm() == Some(Harm::LostData))
+    })
 }
 
 /// Whether a cluster rejects an object of the old version that it accepts now.

@@ -8,6 +8,8 @@ use std::path::Path;
 use squall_cluster::own_name;
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::line;
+use squall_manifest_files::inline_yaml::to_inline_yaml;
+use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{Request, Role, discover};
 use squall_manifest_model::{Context, Model};
 use squall_manifest_test::project::{self, FILE_NAME, WORKFLOW};
@@ -16,7 +18,7 @@ use squall_objects::escape::shell_word;
 
 use super::usage_error;
 
-pub async fn run(mut request: Request) -> Result<(), Failure> {
+pub async fn run(mut request: Request, repository: &Repository) -> Result<(), Failure> {
     if Path::new(FILE_NAME).symlink_metadata().is_ok() {
         return Err(usage_error(format!("{FILE_NAME} already exists; edit it, or remove it first")));
     }
@@ -54,6 +56,10 @@ pub async fn run(mut request: Request) -> Result<(), Failure> {
     );
     line("you cloned Squall from:\n");
     let paths = Vec::from_iter(request.paths.iter().map(|path| shell_word(&path.to_string_lossy()))).join(" ");
+    let directory = repository.relative(".");
+    if directory != "." {
+        line(&visible(&format!("defaults: {{run: {{working-directory: {}}}}}", to_inline_yaml(&directory.into()))));
+    }
     line(&WORKFLOW.replace("squall test . ", &format!("squall test {} ", visible(&paths))));
     line(&format!(
         "wrote {FILE_NAME}, which accepts the downtime of single pods; review it, and run \"{} test\"",

@@ -96,7 +96,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path, inputs
         return read_cluster::run(global, working_directory, &request.boundary).await;
     }
     if args.init {
-        return init::run(request).await;
+        return init::run(request, &Repository::containing(working_directory)).await;
     }
     if let Some(text) = args.explain.as_deref().and_then(explain::rule_text) {
         text.lines().for_each(line);

@@ -197,9 +197,9 @@ fn references<'a>(release: &Rendered<'a>) -> Vec<Reference<'a>> {
         let needed = needed.filter(|reference| match reference.usage {
             Usage::ServiceAccount => !["", "default"].contains(&reference.name),
             Usage::Mount { .. } | Usage::Volume { is_mounted: false } => false,
-            Usage::ImagePull | Usage::Claim | Usage::Environment { .. } | Usage::Volume { .. } => {
-                reference.name != "kube-root-ca.crt"
-            }
+            // The apiserver does not validate this name.
+            Usage::ImagePull => squall_api::names::dns1123_subdomain(reference.name).is_empty(),
+            Usage::Claim | Usage::Environment { .. } | Usage::Volume { .. } => reference.name != "kube-root-ca.crt",
         });
         all.extend(needed.map(|it| Reference {
             object: it.object(&app.id.namespace),

@@ -38,17 +38,18 @@ pub async fn reconsider(
     let is_hopeless = target.findings.iter().any(|it| it.fails() && breaks(target, it) && !rests_on_base(model, it));
     let is_due =
         target.findings.iter().any(is_in_question) && !is_hopeless && !is_rebased && !model.has_real_containers();
-    let Some(base) = old_version(model).filter(|_| is_due).map(|old| &old.target) else { return Ok(()) };
+    let Some(base) = model.old_version().filter(|_| is_due).map(|old| &old.target) else { return Ok(()) };
     let may_be_repair = target.findings.iter().any(|it| is_in_question(it) && rests_on_base(model, it));
     let mut commits = history.commits_of_change().await.into_iter();
     'ancestors: while let Some(commit) = commits.next() {
         let mut promising = history.may_undo_edits_since(&commit).await.then_some(commit).into_iter();
         let Some(ancestor) = history.next(&mut promising, &model.target, &options.context).await else { continue };
-        let Some(earlier) = old_version(&ancestor.upgrade).filter(|_| may_be_repair || ancestor.is_restored) else {
+        let Some(earlier) = old_version(&ancestor.upgrade).filter(|_| may_be_repair || is_revert(target, &ancestor))
+        else {
             continue;
         };
         let to_base = step(&earlier.target, base, options, runner).await?;
-        if !ancestor.is_restored && to_base.errors.is_empty() {
+        if !is_revert(target, &ancestor) && to_base.errors.is_empty() {
             continue;
         }
         // Two versions that disagree each look broken from the other. An older one that agrees with the base decides.
@@ -66,6 +67,17 @@ pub async fn reconsider(
         return settle(target, ancestor, to_base, options, runner).await;
     }
     Ok(())
+}
+
+/// Whether the subject of each error in question is as it was at the ancestor: the same workload, or an absent object.
+fn is_revert(target: &TargetOutcome, ancestor: &Ancestor) -> bool {
+    let model = &ancestor.upgrade;
+    let documents = || model.old_version().into_iter().chain([model]).flat_map(|it| &it.target.documents);
+    let is_restored = |finding: &Finding| match finding.workload {
+        Some(index) => model.is_unaffected(&target.model.workloads[index]),
+        None => finding.is_temporary && documents().all(|it| it.title() != finding.object),
+    };
+    ancestor.is_restored || target.findings.iter().filter(|it| is_in_question(it)).all(is_restored)
 }
 
 /// Whether a finding, or its standing, might be different with another old version.
@@ -99,6 +111,7 @@ async fn settle(
     options: &Options,
     runner: &mut Runner<'_>,
 ) -> anyhow::Result<()> {
+    let is_revert = is_revert(target, &ancestor);
     let since = match ancestor.is_restored {
         true => TargetOutcome::default(),
         false => examine_aside(ancestor.upgrade, options, runner).await?,
@@ -107,7 +120,7 @@ async fn settle(
     to_base.errors.retain(|error| {
         !since.findings.iter().any(|it| it.fails() && it.rule == error.rule && it.object == error.object)
     });
-    if !ancestor.is_restored && to_base.errors.is_empty() {
+    if !is_revert && to_base.errors.is_empty() {
         return Ok(());
     }
     let decide = |it: &Finding| match is_in_question(it) && !is_caused_by_leaving(target, it, &to_base) {

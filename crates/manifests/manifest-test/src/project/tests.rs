@@ -115,3 +115,9 @@ fn error_is_reported_with_its_line() {
     assert!(Project::parse("# nothing yet\n", FILE_NAME).unwrap().is_some());
     assert!(Project::parse("apiVersion: v1\nkind: Pod", FILE_NAME).unwrap().is_none());
 }
+
+#[test]
+fn manual_shows_the_printed_workflow() {
+    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/guides/ci.md")).unwrap();
+    assert!(guide.contains(WORKFLOW));
+}

@@ -86,15 +86,13 @@ fn add_mentions(report: &mut ChangeReport, base: &Base, outcome: &Outcome) {
     }
 }
 
-/// Whether the old version of a skipped workload could be tested. A workload that is scaled to zero has nothing left to test.
+/// Whether the old version of a skipped workload could be tested.
 fn loses_coverage(target: &TargetOutcome, skipped: &Skipped) -> bool {
     let model = &target.model;
     let position = |model: &Model| {
         model.workloads.iter().position(|it| model.document(it.object.document).title() == skipped.what)
     };
-    let is_stopped = model.target.documents.iter().any(|it| it.title() == skipped.what && it.replicas() == Some(0));
     model.old_version().and_then(position).is_some()
-        && !is_stopped
         && position(model).is_none_or(|index| !target.never_started.contains(&index))
 }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use squall_manifest_files::target::Document;
-use squall_manifest_model::Strategy;
+use squall_manifest_model::{Strategy, Workload};
 use squall_objects::ObjectId;
 use squall_objects::escape::visible;
 
@@ -13,7 +13,7 @@ use super::object_diff::object_diff;
 use crate::engine::Outcome;
 use crate::phrases::first_of;
 use crate::redaction::SecretValues;
-use crate::upgrade::{Fate, Transition};
+use crate::upgrade::{Fate, Transition, is_restarted_otherwise};
 
 /// A summary names this many objects for each action.
 const MAX_NAMED: usize = 12;
@@ -26,15 +26,22 @@ impl Report {
         };
         let mut places: BTreeMap<&str, EnvironmentReport> = BTreeMap::new();
         for transition in outcome.targets.iter().filter_map(|target| Transition::of(&target.model)) {
-            places.entry(transition.new.model.target.place()).or_default().add_upgrade(&transition, secrets);
+            let target = &transition.new.model.target;
+            let place = places.entry(target.place()).or_default();
+            let start = place.objects.len();
+            place.add_upgrade(&transition, secrets);
+            // An object that seems new may have been in a file that cannot be read.
+            if base.broken.get(&target.name).is_some_and(|it| it.ancestor.is_none()) {
+                place.objects.extract_if(start.., |it| it.action == Action::Created).for_each(drop);
+            }
         }
-        for owners in &base.owner_changes {
+        for (place, owners) in &base.owner_changes {
             let [old, new] =
                 [&owners.old, &owners.new].map(|all| BTreeMap::from_iter(all.iter().map(|it| (it.id(""), it))));
             let removal = if owners.is_pruned { Action::Deleted } else { Action::Abandoned };
             for id in BTreeSet::from_iter(old.keys().chain(new.keys())) {
                 let versions = [old.get(id).copied(), new.get(id).copied()];
-                places.entry(&owners.place).or_default().add(id, versions, removal, secrets);
+                places.entry(place).or_default().add(id, versions, removal, secrets);
             }
         }
         for (name, mut place) in places.into_iter().filter(|(_, it)| !it.objects.is_empty() || !it.restarts.is_empty())
@@ -67,9 +74,16 @@ impl EnvironmentReport {
                 secrets,
             );
         }
-        let rolled = transition
-            .pairs()
-            .filter(|(_, old, new)| new.strategy != Strategy::Manual && transition.replaces_pods(old, new));
+        let has_new_data = |id: &ObjectId| {
+            old.get(id).zip(new.get(id)).is_some_and(|(old, new)| old.data().texts().ne(new.data().texts()))
+        };
+        let is_reloaded = |workload: &Workload| {
+            is_restarted_otherwise(new.of(workload), workload)
+                && new.of(workload).needs().iter().any(|need| has_new_data(&need.object))
+        };
+        let rolled = transition.pairs().filter(|(_, old, new)| {
+            new.strategy != Strategy::Manual && (transition.replaces_pods(old, new) || is_reloaded(new))
+        });
         let ids = rolled.map(|(_, _, workload)| &new.of(workload).key).filter(|id| old.get(id).is_some());
         self.restarts.extend(ids.filter(|id| !transition.rejections.contains_key(id)).map(title));
     }

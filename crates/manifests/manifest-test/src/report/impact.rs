@@ -74,6 +74,7 @@ impl Impact {
         let (workload, behavior) = (&target.model.workloads[index], &target.behaviors[index]);
         let is_sibling = |other: &&Finding| {
             other.workload == finding.workload
+                && other.checks.iter().any(|check| finding.checks.contains(check))
                 && other.severity != Severity::Note
                 && !finding.rule.has(Property::CountsAllLosses)
         };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use similar::TextDiff;
-use squall_api::manifest::to_yaml;
+use squall_api::manifest::{parse, to_yaml};
 use squall_objects::escape::visible;
 use squall_why::{MASK, is_credential_name};
 
@@ -15,8 +15,7 @@ use crate::redaction::SecretValues;
 /// After this long, the comparison settles for a longer diff.
 const TIMEOUT: Duration = Duration::from_secs(1);
 /// The fields of a Secret, or of an object that generates one, whose values are all confidential.
-const SECRET_FIELDS: [&str; 5] =
-    ["data", "encryptedData", "kubectl.kubernetes.io/last-applied-configuration", "sops", "stringData"];
+const SECRET_FIELDS: [&str; 4] = ["data", "encryptedData", "kubectl.kubernetes.io/last-applied-configuration", "sops"];
 
 /// How much is known to be confidential at a place in an object.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -33,27 +32,33 @@ enum Secrecy {
 pub fn object_diff(old: &Value, new: &Value, secrets: &SecretValues) -> String {
     let (mut old, mut new) = (old.clone(), new.clone());
     let original = old.clone();
-    mask(&mut old, &Value::Null, Secrecy::Ordinary, secrets);
-    mask(&mut new, &original, Secrecy::Ordinary, secrets);
+    let redact = |text: &str| mask_file(text, secrets);
+    mask(&mut old, &Value::Null, Secrecy::Ordinary, &redact);
+    mask(&mut new, &original, Secrecy::Ordinary, &redact);
     let [old, new] = [old, new].map(|it| if it.is_null() { String::new() } else { to_yaml(&it) });
     let diff = TextDiff::configure().timeout(TIMEOUT).diff_lines(&old, &new).unified_diff().to_string();
     diff.lines().map(|line| visible(line) + "\n").collect()
 }
 
-/// Masks the credentials in `value`. If that hides a difference from `before`, the mask says so.
-fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, secrets: &SecretValues) {
+/// Masks the credentials in `value`. If that hides a difference from `before`, the mask says so. `redact` masks
+/// those inside a text.
+fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, redact: &dyn Fn(&str) -> String) {
     match value {
         Value::Object(fields) => {
             let text = |key: &str| fields.get(key).and_then(Value::as_str).unwrap_or_default();
             let is_secret = secrecy == Secrecy::InSecret || text("kind").ends_with("Secret");
-            let is_credential = is_credential_name(text("name"));
+            let is_credential = is_confidential_name(text("name"))
+                || is_credential_name(text("path"))
+                || text("path").starts_with("/stringData")
+                || text("path").starts_with("/data");
             for (key, field) in fields {
                 let is_confidential = secrecy == Secrecy::Total
                     || (is_secret && !field.is_array() && SECRET_FIELDS.contains(&key.as_str()))
                     || (is_credential && key == "value")
-                    || (is_credential_name(key) && !is_reference(field));
+                    || key == "stringData"
+                    || (is_confidential_name(key) && !is_reference(field));
                 let ordinary = if is_secret { Secrecy::InSecret } else { Secrecy::Ordinary };
-                mask(field, &before[key], if is_confidential { Secrecy::Total } else { ordinary }, secrets);
+                mask(field, &before[key], if is_confidential { Secrecy::Total } else { ordinary }, redact);
             }
         }
         Value::Array(items) => {
@@ -63,7 +68,7 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, secrets: &SecretVal
                 let own = if follows_flag { Secrecy::Total } else { secrecy };
                 follows_flag =
                     item.as_str().is_some_and(|it| it.starts_with('-') && !it.contains('=') && is_credential_name(it));
-                mask(item, if has_same_length { &before[index] } else { &Value::Null }, own, secrets);
+                mask(item, if has_same_length { &before[index] } else { &Value::Null }, own, redact);
             }
         }
         Value::String(_) | Value::Number(_) => {
@@ -71,7 +76,7 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, secrets: &SecretVal
                 _ if secrecy == Secrecy::Total => MASK.into(),
                 // A chart's values may hold a whole Secret as text.
                 Value::String(text) if text.contains("kind: Secret") => MASK.into(),
-                Value::String(text) => Value::from(secrets.redacted(text)),
+                Value::String(text) => Value::from(redact(text)),
                 other => other.clone(),
             };
             let shown = masked(value);
@@ -82,14 +87,43 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, secrets: &SecretVal
     }
 }
 
+/// Masks a text that may be a whole file. YAML or JSON with a credential is formatted anew.
+fn mask_file(text: &str, secrets: &SecretValues) -> String {
+    let redact = |text: &str| Vec::from_iter(secrets.redacted(text).split('\n').map(mask_setting)).join("\n");
+    let may_be_structured = text.contains('\n') || text.starts_with(['{', '[']);
+    let parsed = may_be_structured.then(|| parse(text).ok()).flatten().filter(|it| it.is_object() || it.is_array());
+    let masked = parsed.and_then(|parsed| {
+        let mut masked = parsed.clone();
+        mask(&mut masked, &Value::Null, Secrecy::Ordinary, &redact);
+        (masked != parsed).then(|| to_yaml(&masked))
+    });
+    masked.unwrap_or_else(|| redact(text))
+}
+
+/// Masks the rest of a line whose first word names a credential, whatever the syntax of the file.
+fn mask_setting(line: &str) -> String {
+    let start = line.trim_start_matches([' ', '\t', '<', '"']);
+    match start.split_once([' ', '\t', '>', '=', '"']) {
+        Some((name, rest)) if is_confidential_name(name) && !rest.is_empty() && !rest.contains(MASK) => {
+            format!("{}{MASK}", &line[..line.len() - rest.len()])
+        }
+        Some(_) | None => line.to_owned(),
+    }
+}
+
+/// A diff shows far more than a finding does, so any variable that holds a key counts too.
+fn is_confidential_name(name: &str) -> bool {
+    is_credential_name(name) || name.ends_with("_KEY")
+}
+
 /// Whether a field such as `secret` only names the place of a credential.
 fn is_reference(field: &Value) -> bool {
-    ["name", "secretName"].iter().any(|key| field.get(key).is_some()) && field.get("value").is_none()
+    ["name", "secretName"].iter().any(|key| field.get(key).is_some())
+        && ["data", "value"].iter().all(|key| field.get(key).is_none())
 }
 
 #[cfg(test)]
 mod tests {
-    use squall_api::manifest::parse;
 
     use super::*;
 
@@ -108,6 +142,10 @@ mod tests {
             "{env: [{name: DB_PASSWORD, value: %}]}",
             "{env: [{name: DB, value: 'postgres://app:%@db'}]}",
             "{args: [--token, %]}",
+            "{values: \"env:\\n- name: DB_PASSWORD\\n  value: %\\n\"}",
+            "{data: {app.yaml: \"password: |\\n  %\\n\", redis.conf: requirepass %, a.xml: <password>%</password>, APP_KEY: %}}",
+            "{secrets: {a: {stringData: {a: %}}}, secret: {name: a, data: {url: %}}}",
+            "{patch: \"- path: /stringData/url\\n  value: %\\n\"}",
             "{args: [--token=%]}",
             "{kind: ConfigMap, data: {app.ini: \"a = b\\npassword = %\\n\"}}",
             "{values: {auth: {apiKey: %}, credentials: {admin: %}, extraObjects: [{kind: Secret, data: {a: %}}]}}",

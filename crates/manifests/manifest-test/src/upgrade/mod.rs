@@ -16,6 +16,6 @@ pub mod release;
 mod scope;
 pub mod transition;
 
-pub use release::{Item, Release};
+pub use release::{Item, Release, is_restarted_otherwise};
 pub use scope::{attach, attach_like, model_of};
 pub use transition::{Fate, Transition};

@@ -7,6 +7,7 @@ use squall_api::core::v1::Container;
 use squall_api::labels::Labels;
 use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::target::Document;
+use squall_manifest_model::knowledge::INFRASTRUCTURE;
 use squall_manifest_model::{Content, Data, Model, Object, Pods, Service, Workload};
 use squall_objects::ObjectId;
 pub use squall_objects::ObjectId as Key;
@@ -173,4 +174,20 @@ impl<'a> Release<'a> {
         let document = self.get(key)?.index;
         self.model.services.iter().find(|service| service.object.document == document)
     }
+}
+
+/// Whether the pods restart anyway. Either a controller such as Reloader restarts them, or their template contains the
+/// Helm release's revision.
+pub fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
+    let mut annotations = item.content.metadata.annotations.iter().chain(&workload.template.metadata.annotations);
+    let asks_for_restart = |(name, value): (&String, &String)| {
+        let is_opt_out =
+            name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value.as_str());
+        INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
+    };
+    // `helm template` renders `.Release.Revision` as 1, even if the old version comes from a cluster. A real upgrade
+    // increments the revision, which restarts the pods.
+    let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
+    let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
+    annotations.any(asks_for_restart) || has_revision
 }

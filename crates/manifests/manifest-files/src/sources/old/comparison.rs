@@ -11,7 +11,7 @@ use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
 use super::tree::OldTree;
 use super::{lasting_errors, objections, pairs, removals, unknown};
-use crate::base::{Breakage, OwnerChange};
+use crate::base::Breakage;
 use crate::files::FileUse;
 use crate::sources::job::Source;
 use crate::sources::request::{Discovery, Request};
@@ -157,16 +157,8 @@ impl Comparison {
                 self.base.existing_gaps.push(part.skipped.clone());
             }
         }
-        if let Previous::Known(old) = &previous
-            && old.delegated.iter().map(|it| &it.json).ne(new.delegated.iter().map(|it| &it.json))
-        {
-            let place = new.place().to_owned();
-            self.base.owner_changes.push(OwnerChange {
-                place,
-                is_pruned: new.tool.prunes(),
-                old: old.delegated.clone(),
-                new: new.delegated.clone(),
-            });
+        if let Previous::Known(old) = &previous {
+            self.add_owner_changes(old, &new);
         }
         match previous {
             Previous::Known(old) if !pairs::needs_test(&new, &old, &self.new) => {
@@ -174,25 +166,44 @@ impl Comparison {
                 return;
             }
             Previous::Known(mut old) => {
+                if let Some(error) = std::mem::take(&mut old.errors).first() {
+                    self.add_breakage(&new, &format!("{}: {}", error.location, error.message));
+                }
                 old.documents.iter_mut().for_each(|document| document.file = self.tree.describe(&document.file));
                 new.other_version = Some(OtherVersion::Previous(Arc::from(old)));
             }
             Previous::Unreadable(reason) => {
-                let skipped = Skipped {
-                    what: format!("the upgrade of {}", new.name),
-                    location: workload::main_document(&new)
-                        .map_or_else(|| paths::first_line(Path::new(&new.name)), |document| document.location("")),
-                    reason: format!("the old version cannot be read: {}", self.tree.describe(&reason)),
-                };
-                self.base.tolerated.push(skipped.clone());
-                let is_certain =
-                    ![&new.name].into_iter().chain(&new.owners).any(|name| self.old.unrendered.contains_key(name));
-                self.base
-                    .broken
-                    .insert(new.name.clone(), Breakage { is_certain, skipped: Some(skipped), ancestor: None });
+                self.add_breakage(&new, &reason);
             }
             Previous::NotCompared(_) => {}
         }
         self.new.targets.push(new);
+    }
+
+    fn add_owner_changes(&mut self, old: &Target, new: &Target) {
+        // A file may belong to several groups of plain manifests, and to other groups in the other version.
+        let is_group = [old, new].iter().all(|it| it.is_plain() && it.owners.is_empty());
+        for (is_new, document) in
+            old.delegated.iter().map(|it| (false, it)).chain(new.delegated.iter().map(|it| (true, it)))
+        {
+            let directory = || paths::display(&self.tree.to_new(Path::new(&document.file)).with_file_name(""));
+            let place = if is_group { directory() } else { new.place().to_owned() };
+            let change = self.base.owner_changes.entry(place).or_default();
+            change.is_pruned |= new.tool.prunes();
+            if is_new { &mut change.new } else { &mut change.old }.push(document.clone());
+        }
+    }
+
+    /// Records that the old version of a target cannot be read, or only in part.
+    fn add_breakage(&mut self, new: &Target, reason: &str) {
+        let skipped = Skipped {
+            what: format!("the upgrade of {}", new.name),
+            location: workload::main_document(new)
+                .map_or_else(|| paths::first_line(Path::new(&new.name)), |document| document.location("")),
+            reason: format!("the old version cannot be read: {}", self.tree.describe(reason)),
+        };
+        self.base.tolerated.push(skipped.clone());
+        let is_certain = ![&new.name].into_iter().chain(&new.owners).any(|name| self.old.unrendered.contains_key(name));
+        self.base.broken.insert(new.name.clone(), Breakage { is_certain, skipped: Some(skipped), ancestor: None });
     }
 }

@@ -8,7 +8,7 @@ use super::pairing::TargetKey;
 use super::tree::OldTree;
 use crate::sources::paths;
 use crate::sources::version::Version;
-use crate::target::{ReadError, Skipped, Target};
+use crate::target::{ReadError, Skipped, Target, TargetKind};
 
 /// Removes the errors that both versions of a [target](crate::target) have.
 ///
@@ -24,7 +24,9 @@ pub fn set_aside(version: &mut Version, old: &mut Version, tree: &OldTree) {
         };
         let mut pairs = new.errors.iter().zip(&old.errors);
         if let Some(error) = new.errors.first().filter(|_| !new.is_plain() && new.documents.is_empty()) {
-            let is_lasting = pairs.all(|(new, old)| is_same_failure(new, old, tree));
+            let is_chart = matches!(new.kind, TargetKind::Chart { .. });
+            let is_lasting =
+                pairs.all(|(new, old)| is_same_failure(new, old, tree) || (is_chart && is_uncovered(new, old, tree)));
             version.unrendered.extend(is_lasting.then(|| (new.name.clone(), skipped(new, error))));
             return !is_lasting;
         }
@@ -37,9 +39,27 @@ pub fn set_aside(version: &mut Version, old: &mut Version, tree: &OldTree) {
     });
 }
 
+/// Helm reports only its first error. The next one is not new if the change leaves its line alone, or if that line failed
+/// before.
+fn is_uncovered(new: &ReadError, old: &ReadError, tree: &OldTree) -> bool {
+    let file = Path::new(&new.location.file);
+    let is_template = file.iter().any(|part| part == "templates");
+    let text = |file: &Path| tree.boundary.text(file).unwrap_or_default();
+    let (after, before) = (text(file), tree.to_old(file).map(|old| text(&old)).unwrap_or_default());
+    let line = after.lines().zip(1..).find(|(_, number)| *number == new.location.line).map(|(line, _)| line);
+    let count = |text: &str| text.lines().filter(|it| Some(*it) == line).count();
+    is_template
+        && ((line.is_some() && count(&after) == count(&before))
+            || (is_in_same_file(new, old, tree) && new.location.line == old.location.line))
+}
+
 fn is_same_failure(new: &ReadError, old: &ReadError, tree: &OldTree) -> bool {
+    is_in_same_file(new, old, tree) && cause(new).eq(cause(old))
+}
+
+fn is_in_same_file(new: &ReadError, old: &ReadError, tree: &OldTree) -> bool {
     let old_file = tree.to_new(Path::new(&old.location.file));
-    paths::absolute(Path::new(&new.location.file)) == paths::absolute(&old_file) && cause(new).eq(cause(old))
+    paths::absolute(Path::new(&new.location.file)) == paths::absolute(&old_file)
 }
 
 /// Returns the words of a tool's error. Omits paths, line numbers and the heading with the target's name, because these

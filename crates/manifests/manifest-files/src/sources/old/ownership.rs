@@ -181,6 +181,13 @@ fn owners<'a>(version: &'a Version, tree: &OldTree) -> Vec<Owner<'a>> {
     for owner in &mut owners {
         owner.is_complete &= !owner.targets.is_empty();
     }
+    // Several groups of plain manifests may have the same file. Only one copy of its owner has the members.
+    let definition = |owner: &Owner<'a>| {
+        let Member { target, document } = owner.object;
+        (target.is_plain() && target.owners.is_empty()).then(|| (&document.file, document.id("")))
+    };
+    let adopted: HashSet<_> = owners.iter().filter(|it| !it.targets.is_empty()).filter_map(definition).collect();
+    owners.retain(|owner| !owner.targets.is_empty() || definition(owner).is_none_or(|it| !adopted.contains(&it)));
     owners
 }
 

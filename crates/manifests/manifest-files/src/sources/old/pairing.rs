@@ -111,8 +111,11 @@ pub fn pair(new: &mut Version, old: &mut Version, to_new: impl Fn(&str) -> PathB
         };
         let previous = match gap {
             _ if !target.errors.is_empty() => Previous::NotCompared(partner.map(Box::new)),
-            Some(reason) => Previous::Unreadable(reason.clone()),
-            None => Previous::Known(Box::new(partner.unwrap_or_else(|| without_documents(&target)))),
+            // The other files of plain manifests can be compared although one of them is broken.
+            Some(reason) if !partner.as_ref().is_some_and(|it| it.is_plain() && !it.documents.is_empty()) => {
+                Previous::Unreadable(reason.clone())
+            }
+            Some(_) | None => Previous::Known(Box::new(partner.unwrap_or_else(|| without_documents(&target)))),
         };
         pairs.push(Pair { new: target, previous });
     }

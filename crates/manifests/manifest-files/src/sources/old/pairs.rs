@@ -41,6 +41,7 @@ pub async fn complete(pairs: &mut [Pair], version: &Version, definitions: &Targe
 /// Returns whether a target has changed, or has to be tested although its objects are the same.
 pub fn needs_test(new: &Target, old: &Target, version: &Version) -> bool {
     !have_same_objects(new, old)
+        || !old.errors.is_empty()
         || !new.objections.is_empty()
         || old.documents.iter().any(|document| document.deletion().is_some())
         || version.records.get(&new.name).is_some_and(|record| record.request.is_new)

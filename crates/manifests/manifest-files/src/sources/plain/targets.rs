@@ -9,6 +9,7 @@ use super::group::{self, Group};
 use super::unit::{self, Unit};
 use crate::files::{FileUse, FileUses};
 use crate::sources::entry::Entry;
+use crate::sources::kustomize;
 use crate::sources::paths;
 use crate::sources::placeholders::Assumed;
 use crate::sources::request::Request;
@@ -40,6 +41,11 @@ pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
     let mut total_bytes = 0;
     for entry in &found.files {
         match file::read(entry, request) {
+            Content::Manifests(file) if !entry.is_named && is_sample(&file) => {
+                let reason =
+                    "its kustomization does not list it, and it has only Secrets in clear text; name it to test it";
+                manifests.files.record(&entry.path, FileUse::LeftOut(reason));
+            }
             Content::Manifests(file) => {
                 total_bytes += file.bytes;
                 if entry.is_named { &mut named } else { &mut unnamed }.push(file);
@@ -64,6 +70,14 @@ pub fn read(found: &Found, request: &Request) -> anyhow::Result<Manifests> {
         }
     }
     Ok(manifests)
+}
+
+/// Whether a file only shows how to create Secrets by hand. Its keys then say nothing about the real ones.
+fn is_sample(file: &file::ManifestFile) -> bool {
+    file.errors.is_empty()
+        && !file.documents.is_empty()
+        && file.documents.iter().all(|it| it.kind() == "Secret" && it.written().get("sops").is_none())
+        && kustomize::file_in(&file.path.with_file_name(".")).is_some()
 }
 
 /// Reads files that a deploy tool applies together. The search for manifests has reported those that cannot be tested.

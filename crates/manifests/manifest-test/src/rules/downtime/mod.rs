@@ -52,10 +52,12 @@ fn in_upgrade(upgrade: &UpgradeCase<'_>, index: usize, _: &Workload, workload: &
 
 fn exceeded(case: &Case<'_>, check: Check) -> Option<Finding> {
     let limit = check.occasion().limit(Availability::of(&case.model.availability, case.workload)?)?;
-    let observation = case.behavior.observations.get(&check).filter(|observation| observation.downtime(check) > limit)?;
+    let observation =
+        case.behavior.observations.get(&check).filter(|observation| observation.downtime(check) > limit)?;
     let message = format!("the downtime {} exceeds its limit of {} s", check.when(), limit.as_secs_f64());
     let through_edge = observation.edge().into_iter().flat_map(|edge| &edge.causes);
-let causes: BTreeSet<&str> = observation.causes.iter().chain(through_edge).map(|cause| describe_cause_kind(cause.breaker)).collect();
+    let causes: BTreeSet<&str> =
+        observation.causes.iter().chain(through_edge).map(|cause| describe_cause_kind(cause.breaker)).collect();
     let finding = case.finding(RULE, "", message, vec![check]).caused_by(check.name());
     Some(Finding { details: causes.into_iter().map(str::to_owned).collect(), ..finding })
 }

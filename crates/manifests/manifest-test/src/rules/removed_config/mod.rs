@@ -75,7 +75,7 @@ fn removed(case: &UpgradeCase<'_>) -> Vec<Finding> {
                 }
             };
             let finding = finding.map(|finding| Finding { is_temporary: true, ..finding });
-findings.extend(finding.map(|finding| finding.advice_if(is_generated).with_decision(text, Vec::new())));
+            findings.extend(finding.map(|finding| finding.advice_if(is_generated).with_decision(text, Vec::new())));
         }
     }
     findings

@@ -223,7 +223,10 @@ fn dropped_address(case: &UpgradeCase<'_>, index: usize, service: &Service) -> O
     } else if transition.removes(old) {
         let message = format!("{} this Service, which {victims}", case.deletes(old));
         let finding = case.finding(RULE, old, "/metadata/name", workload, message);
-        case.if_deleted(old, finding).advice_if(!is_certain)
+        // The Service leaves together with its workload, so only the old pods of its clients miss it.
+        let is_temporary = workload.is_none()
+            && transition.pairs().all(|(_, old, new)| !is_client(&old) || transition.replaces_pods(old, new));
+        case.if_deleted(old, Finding { is_temporary, ..finding }).advice_if(!is_certain)
     } else {
         let new = transition.new.service(&old.key)?;
         let is_gone = |port: &&ServicePort| new.spec.ports.iter().all(|new| new.port != port.port);

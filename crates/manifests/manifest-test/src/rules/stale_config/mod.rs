@@ -6,12 +6,13 @@ use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 use crate::rules::detector::Detector;
 use crate::rules::upgrade_case::{UpgradeCase, changes_after, describe_changes};
 use crate::upgrade::difference::changed_fields;
+use crate::upgrade::is_restarted_otherwise;
 use crate::upgrade::needs::{self, Need};
 use crate::upgrade::release::Item;
 use crate::upgrade::transition::Transition;
 use squall_manifest_files::target::TargetKind;
 use squall_manifest_model::Workload;
-use squall_manifest_model::knowledge::{COMMANDS, INFRASTRUCTURE};
+use squall_manifest_model::knowledge::COMMANDS;
 
 pub const RULE: Rule = Rule(&Declaration {
     id: "stale-config",
@@ -170,22 +171,6 @@ fn changed_entry<'a>(transition: &'a Transition<'_>, need: &Need) -> Option<Chan
     let is_comparable =
         |entry: &ChangedEntry<'_>| !entry.is_in_both || old.data_pointer(entry.key) == new.data_pointer(entry.key);
     entries.filter(is_comparable).min_by_key(|entry| !entry.is_in_both)
-}
-
-/// Whether the pods restart anyway. Either a controller such as Reloader restarts them, or their template contains the
-/// Helm release's revision.
-fn is_restarted_otherwise(item: &Item<'_>, workload: &Workload) -> bool {
-    let mut annotations = item.content.metadata.annotations.iter().chain(&workload.template.metadata.annotations);
-    let asks_for_restart = |(name, value): (&String, &String)| {
-        let is_opt_out =
-            name.ends_with("/ignore") || name.ends_with("/exclude") || ["", "false"].contains(&value.as_str());
-        INFRASTRUCTURE.reloader_annotations.occurs_in(name) && !is_opt_out
-    };
-    // `helm template` renders `.Release.Revision` as 1, even if the old version comes from a cluster. A real upgrade
-    // increments the revision, which restarts the pods.
-    let mut pod = workload.template.metadata.annotations.iter().chain(&workload.template.metadata.labels);
-    let has_revision = pod.any(|(name, value)| name.to_lowercase().contains("revision") && value == "1");
-    annotations.any(asks_for_restart) || has_revision
 }
 
 /// Whether a sidecar or a flag suggests that the app reloads its files.
