@@ -69,7 +69,12 @@ async fn service_that_selects_no_pod_fails_without_lost_requests() {
     let output = Ctl::in_dir(dir.path()).unwrap().run("test web.yaml --only undo --verbose").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("selector:\n        app: web\n"), "{output:?}");
     let untested: Vec<&str> = output.stdout.lines().filter(|line| line.starts_with("NOT TESTED")).collect();
-    assert_eq!(untested, ["NOT TESTED  Service mail (web.yaml:22: it selects no pod of these files)"]);
+    assert_eq!(
+        untested,
+        [
+            "NOT TESTED  Service mail (web.yaml:22: it selects no pod of these files; test it together with its workload)"
+        ]
+    );
 }
 
 #[tokio::test]
