@@ -102,7 +102,7 @@ fn effects(report: &Report) -> Vec<String> {
     items.collect()
 }
 
-/// Returns each distinct diff once. The shortest come first, so that a large object cannot crowd out the others.
+/// Returns each distinct diff once. The shortest come first, so that a large object cannot displace the others.
 fn diffs(report: &Report) -> Vec<String> {
     let mut places: BTreeMap<_, Vec<String>> = BTreeMap::new();
     for environment in report.change.iter().flat_map(|change| &change.environments) {
