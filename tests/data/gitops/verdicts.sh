@@ -273,3 +273,13 @@ store '{name: d, mountPath: /d}'; commit
 store '{name: d, mountPath: /d, subPath: new}'; commit
 git revert -n HEAD
 change --only rollout,upgrade,application; has 'exit 0'
+
+## Data that the base hid in one workload does not excuse unmounting that of another
+store() {
+    put "app/$1.yaml" "$(claim "$1")" "$(deployment "$1" "env: [{name: DATA_DIR, value: /d}]${2:+, volumeMounts: [$2]}" \
+        "volumes: [{name: d, persistentVolumeClaim: {claimName: $1}}]" | sed 's/replicas: 2/replicas: 1/')"
+}
+store orders '{name: d, mountPath: /d}'; store users; commit
+store orders '{name: d, mountPath: /d, subPath: new}'; store users '{name: d, mountPath: /d}'; commit
+git revert -n HEAD
+change --only rollout,upgrade,application; has 'exit 1' 'error lost-data'

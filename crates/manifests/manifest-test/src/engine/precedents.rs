@@ -22,8 +22,8 @@ const CHECKS: [Check; 2] = [Check::Upgrade, Check::Application];
 struct Step {
     /// The errors whose harm lasts.
     errors: Vec<Finding>,
-    /// Whether the cluster refused the later version, and so never ran it.
-    is_refused: bool,
+    /// The later version, to whose workloads the errors refer.
+    model: Model,
 }
 
 /// Corrects the standing of the errors of `target` if its old version is broken, or if the change restores an earlier one.
@@ -100,7 +100,7 @@ async fn step(old: &Target, new: &Target, options: &Options, runner: &mut Runner
     let options = Options { checks: CHECKS.to_vec(), ..options.clone() };
     let outcome = examine_aside(model_of(new.replacing(old), &options.context), &options, runner).await?;
     let errors = outcome.findings.iter().filter(|it| it.fails() && breaks(&outcome, it));
-    Ok(Step { errors: errors.cloned().collect(), is_refused: is_refused(&outcome.model) })
+    Ok(Step { errors: errors.cloned().collect(), model: outcome.model })
 }
 
 /// Leaves the change with the errors that are new since `ancestor`, and with the harm that leaving the base does.
@@ -147,9 +147,10 @@ fn is_caused_by_leaving(target: &TargetOutcome, finding: &Finding, to_base: &Ste
     let (harm, is_of_upgrade) = (target.harm(finding), finding.checks.contains(&Check::Upgrade));
     if !to_base.errors.is_empty() {
         // Going back to the data that the base has hidden is the repair.
-        let restores_data = to_base.errors.iter().any(|it| it.rule.harm() == Some(Harm::LostData));
+        let mut hidden = to_base.errors.iter().filter(|it| it.rule.harm() == Some(Harm::LostData));
+        let restores_data = hidden.any(|it| workload_name(&to_base.model, it) == workload_name(&target.model, finding));
         let loses_data = harm == Harm::LostData && (is_of_upgrade || !restores_data);
-        return loses_data || (is_of_upgrade && is_refused(&target.model) && !to_base.is_refused);
+        return loses_data || (is_of_upgrade && is_refused(&target.model) && !is_refused(&to_base.model));
     }
     let loss = finding.workload.and_then(|index| harm::loss(finding, &[], &target.behaviors[index]));
     breaks(target, finding) || (is_of_upgrade && loss.is_some_and(|it| it.outage.as_secs() > 0))
@@ -165,6 +166,12 @@ fn standing_since(target: &TargetOutcome, finding: &Finding, since: &TargetOutco
         None if !(breaks(target, finding) && is_still_broken()) => Standing::Existing,
         Some(_) | None => finding.standing,
     }
+}
+
+/// Returns the namespace and the name of the workload that a finding affects.
+fn workload_name<'a>(model: &'a Model, finding: &Finding) -> Option<(&'a str, &'a str)> {
+    let object = &model.workloads[finding.workload?].object;
+    Some((&object.namespace, &object.name))
 }
 
 fn is_refused(model: &Model) -> bool {
