@@ -27,9 +27,8 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, pods: 
     }
     let is_declared = pods.iter().any(|pod| service_ports::owner(&pod.spec, number).is_some());
     let is_unknown = !is_declared && !is_in_settings(pod, number);
-    let meant = is_unknown
-        .then(|| service::unused_port(snapshot, pod).or_else(|| target_of_twin(snapshot, port, pod)))
-        .flatten();
+    let unused = is_unknown.then(|| service::unused_port(snapshot, pod));
+    let meant = unused.and_then(|unused| unused.or_else(|| target_of_twin(snapshot, port, pod)));
     let statuses = pod.status.container_statuses.iter().filter(|_| meant.is_some() || !snapshot.is_survey());
     let lines = statuses.filter_map(|it| status::log(snapshot, pod, it)).flat_map(Log::newest_first);
     let listeners: Vec<(i32, &str)> = lines.filter_map(|line| Some((probe::listening_port(line)?, line))).collect();
@@ -52,11 +51,14 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, pods: 
         let (other, _) = listeners.first().filter(|_| pod.spec.containers.len() == 1)?;
         return Some(problem(format!("logs that it listens on port {other}")).only_if(false));
     };
-    let is_certain = service_ports::serves_users(&pod.spec, meant)
-        || listeners.iter().any(|(listened, _)| *listened == meant.container_port);
+    let is_logged = listeners.iter().any(|(listened, _)| *listened == meant.container_port);
+    let is_certain = is_logged || service_ports::serves_users(&pod.spec, meant);
+    // The patch would break an app that does listen on `number`. A second Service may well lead to a second port.
+    let is_safe = is_logged || (is_certain && unused.flatten().is_some());
     let finding = problem(format!("declares only {} for users", meant.container_port))
-        .remedies(service::retarget(service, port, meant));
-    Some(finding.advise(format!("if the app does listen on {number}, declare that port")).only_if(is_certain))
+        .remedies(service::retarget(service, port, meant).filter(|_| is_safe));
+    let advice = format!("correct the targetPort, or declare port {number} if the app does listen on it");
+    Some(finding.advise(advice).only_if(is_certain))
 }
 
 /// Returns the container port to which another Service of `pod` forwards a port with the same number and name.
