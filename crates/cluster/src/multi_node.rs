@@ -20,7 +20,7 @@ pub fn killed_members(dir: &ClusterDir) -> anyhow::Result<Vec<MemberName>> {
 fn killed_member(in_force: &InForce) -> Option<MemberName> {
     match in_force.fault.as_ref()?.what.as_ref()? {
         What::Node(fault) => member_of(fault),
-        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Pods(_) => None,
+        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Watch(_) => None,
     }
 }
 

@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use squall_server::faults::{What, process};
+use squall_server::faults::{PodEffect, process};
 use tower::Service;
 
 use super::runtime_client::{Runtime, Transport};
@@ -26,7 +26,7 @@ pub fn client(transport: Transport) -> Runtime {
 pub async fn wait_while_hung() {
     let faults = process();
     let mut updates = faults.updates();
-    let hang = || faults.worst(|what| matches!(what, What::Runtime(_)).then_some(()));
+    let hang = || faults.on_pods(|fault| fault.effect() == PodEffect::Hang);
     let Some(found) = hang() else { return };
     found.count();
     while updates.changed().await.is_ok() && hang().is_some() {}

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use parking_lot::{Mutex, MutexGuard};
 use squall_server::faults::{
-    Fault, FaultRegistry, InForce, LinkFault, NodeFault, NodePart, Passage, Receipt, Target, What, process,
+    Fault, FaultRegistry, InForce, LinkFault, NodeFault, NodePart, Passage, PodFault, PodFaultStatus, Receipt, Target,
+    What, process,
 };
 
 use super::host::Host;
@@ -99,9 +100,7 @@ impl Faults {
                 host.link().cut();
                 Ok(Effect::Partitioned(host, held))
             }
-            What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Pods(_) => {
-                Err("this fault cannot target a single node".to_owned())
-            }
+            What::Disk(_) | What::Clock(_) | What::Watch(_) => Err("this fault cannot target a single node".to_owned()),
         }
     }
 }
@@ -129,6 +128,14 @@ impl Target for Faults {
             .values()
             .map(|entry| InForce { fault: Some(entry.fault.clone()), receipt: Some(entry.effect.receipt()) });
         node_faults.chain(self.process.list()).collect()
+    }
+
+    fn inject_pod_fault(&self, name: &str, fault: PodFault) -> Result<(), String> {
+        self.process.inject_pod_fault(name, fault)
+    }
+
+    fn list_pod_faults(&self) -> Vec<PodFaultStatus> {
+        self.process.list_pod_faults()
     }
 }
 

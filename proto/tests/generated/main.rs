@@ -127,9 +127,11 @@ fn generate(out: &Path) -> Result<(), Error> {
 
 /// The RPCs that are newer than their service. Their methods have a default body, so that existing implementations of
 /// the service still compile. tonic's option for default bodies would also change the types of the streaming methods.
-const OPTIONAL_METHODS: [(&str, &str); 3] = [
+const OPTIONAL_METHODS: [(&str, &str); 5] = [
     ("squall.cri.v1.rs", "resize_container"),
     ("squall.cri.v1.rs", "sync_ports"),
+    ("squall.faults.v1.rs", "inject_pod_fault"),
+    ("squall.faults.v1.rs", "list_pod_faults"),
     ("squall.faults.v1.rs", "sync_links"),
 ];
 

@@ -7,7 +7,8 @@ use anyhow::Context;
 use squall_platform::net::UnixStream;
 use squall_proto::squall::faults::v1::faults_client::FaultsClient;
 use squall_proto::squall::faults::v1::{
-    Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt, SyncLinksReply, SyncLinksRequest,
+    Fault, HealRequest, InForce, InjectPodFaultRequest, InjectRequest, ListRequest, PodFault, PodFaultStatus, Receipt,
+    SyncLinksReply, SyncLinksRequest,
 };
 use tokio_stream::StreamExt;
 use tonic::transport::{Channel, Endpoint};
@@ -84,9 +85,28 @@ impl FaultClient {
         convert_response(self.client.clone().sync_links(SyncLinksRequest {}).await)
     }
 
-    /// Returns the active faults.
+    /// Returns the active faults, except those on pods.
     pub async fn list(&self) -> Result<Vec<InForce>, FaultClientError> {
         Ok(convert_response(self.client.clone().list(ListRequest {}).await)?.faults)
+    }
+
+    /// Like [`Self::inject`], for a fault on pods.
+    pub async fn inject_pod_fault(&self, name: &str, fault: PodFault) -> Result<(), FaultClientError> {
+        let request = InjectPodFaultRequest { name: name.to_owned(), fault: Some(fault) };
+        match self.client.clone().inject_pod_fault(request).await {
+            Err(status) if status.code() == Code::Unimplemented => Err(FaultClientError::Rejected(
+                "an earlier release started this process; restart the cluster to use this fault".to_owned(),
+            )),
+            result => convert_response(result).map(drop),
+        }
+    }
+
+    /// Returns the active faults on pods. A process of an earlier release has none.
+    pub async fn list_pod_faults(&self) -> Result<Vec<PodFaultStatus>, FaultClientError> {
+        match self.client.clone().list_pod_faults(ListRequest {}).await {
+            Err(status) if status.code() == Code::Unimplemented => Ok(Vec::new()),
+            result => Ok(convert_response(result)?.faults),
+        }
     }
 }
 

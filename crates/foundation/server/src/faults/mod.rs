@@ -20,11 +20,11 @@ mod watches;
 pub use client::{FaultClient, FaultClientError};
 pub use clock::now;
 pub use init::{init, init_with};
-pub use registry::{FaultMatch, FaultRegistry, process};
+pub use registry::{FaultMatch, FaultRegistry, Payload, process};
 pub use service::{Target, serve};
 pub use squall_proto::squall::faults::v1::fault::What;
 pub use squall_proto::squall::faults::v1::{
-    ClockFault, DiskFault, Fault, InForce, LinkFault, NodeFault, NodePart, Passage, PodEffect, PodFault, Receipt,
-    RuntimeFault, WatchFault,
+    ClockFault, DiskFault, Fault, InForce, LinkFault, NodeFault, NodePart, Passage, PodEffect, PodFault,
+    PodFaultStatus, Receipt, WatchFault,
 };
 pub use watches::wait_for_delivery;

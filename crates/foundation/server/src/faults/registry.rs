@@ -10,12 +10,21 @@ use squall_platform::process::ProcessLocal;
 use tokio::sync::watch;
 
 use crate::faults::service::Target;
-use crate::faults::{Fault, InForce, LinkFault, PodEffect, Receipt, What};
+use crate::faults::{Fault, InForce, PodEffect, PodFault, PodFaultStatus, Receipt, What};
 use crate::links::PodLinks;
+
+/// The type and the parameters of a fault.
+#[derive(Debug, Clone)]
+pub enum Payload {
+    /// A fault on the process itself.
+    Process(What),
+    /// A fault on the pods that the process runs or calls.
+    Pods(PodFault),
+}
 
 /// An active fault, and how often it took effect.
 struct Entry {
-    fault: Fault,
+    payload: Payload,
     count: Arc<AtomicU64>,
 }
 
@@ -65,12 +74,21 @@ impl FaultRegistry {
     /// Finds the matching faults and combines their values, for example to the maximum or the sum. `None` if there are
     /// none.
     pub fn find<T>(&self, extract: impl Fn(&What) -> Option<T>, combine: impl Fn(T, T) -> T) -> Option<FaultMatch<T>> {
+        self.lookup(|payload| if let Payload::Process(what) = payload { extract(what) } else { None }, combine)
+    }
+
+    /// Finds the matching faults on pods.
+    pub fn on_pods(&self, applies: impl Fn(&PodFault) -> bool) -> Option<FaultMatch<()>> {
+        self.lookup(|payload| matches!(payload, Payload::Pods(fault) if applies(fault)).then_some(()), Ord::max)
+    }
+
+    fn lookup<T>(&self, extract: impl Fn(&Payload) -> Option<T>, combine: impl Fn(T, T) -> T) -> Option<FaultMatch<T>> {
         if self.active_count.load(Ordering::Acquire) == 0 {
             return None;
         }
         let mut found: Option<FaultMatch<T>> = None;
         for entry in self.entries().values() {
-            let Some(value) = entry.fault.what.as_ref().and_then(&extract) else { continue };
+            let Some(value) = extract(&entry.payload) else { continue };
             found = Some(match found {
                 None => FaultMatch { value, counts: vec![entry.count.clone()] },
                 Some(FaultMatch { value: other, mut counts }) => {
@@ -90,8 +108,18 @@ impl FaultRegistry {
 
     /// Returns whether a fault has this effect on the pod or container with this ID, and counts that it took effect.
     pub fn strikes(&self, effect: PodEffect, id: &str) -> bool {
-        let matches = |what: &What| matches!(what, What::Pods(fault) if fault.effect() == effect && fault.ids.iter().any(|victim| victim == id));
-        self.worst(|what| matches(what).then_some(())).inspect(FaultMatch::count).is_some()
+        let found = self.on_pods(|fault| fault.effect() == effect && fault.ids.iter().any(|victim| victim == id));
+        found.inspect(FaultMatch::count).is_some()
+    }
+
+    /// Activates a fault, replacing any fault with the same name. A fault on pods keeps the count of the replaced one.
+    fn insert(&self, name: &str, payload: Payload) {
+        let pods = if let Payload::Pods(pods) = &payload { Some(pods) } else { None };
+        PodLinks::of_process().set(name, pods.and_then(|pods| pods.link.clone()));
+        let mut entries = self.entries();
+        let count = pods.and(entries.get(name)).map(|entry| entry.count.clone()).unwrap_or_default();
+        entries.insert(name.to_owned(), Entry { payload, count });
+        self.changed(&entries);
     }
 
     /// Returns a counter that is incremented with each change of the active faults.
@@ -106,12 +134,8 @@ impl FaultRegistry {
     }
 }
 
-fn pod_link(fault: &Fault) -> Option<&LinkFault> {
-    if let Some(What::Pods(pods)) = &fault.what { pods.link.as_ref() } else { None }
-}
-
-fn receipt(entry: &Entry) -> Receipt {
-    if let Some(receipt) = PodLinks::of_process().receipt(&entry.fault.name) {
+fn receipt(name: &str, entry: &Entry) -> Receipt {
+    if let Some(receipt) = PodLinks::of_process().receipt(name) {
         return receipt;
     }
     let count = entry.count.load(Ordering::Relaxed);
@@ -123,14 +147,10 @@ impl Target for FaultRegistry {
         match fault.what {
             None | Some(What::Link(_)) => return Err("link faults must be injected into the link-proxy".to_owned()),
             Some(What::Node(_)) => return Err("node faults can only be injected into a multi-node kubelet".to_owned()),
-            Some(What::Disk(_) | What::Clock(_) | What::Watch(_) | What::Runtime(_) | What::Pods(_)) => {}
+            Some(what @ (What::Disk(_) | What::Clock(_) | What::Watch(_))) => {
+                self.insert(&fault.name, Payload::Process(what));
+            }
         }
-        PodLinks::of_process().set(&fault.name, pod_link(&fault).cloned());
-        let mut entries = self.entries();
-        let continued = entries.get(&fault.name).filter(|_| matches!(fault.what, Some(What::Pods(_))));
-        let count = continued.map(|entry| entry.count.clone()).unwrap_or_default();
-        entries.insert(fault.name.clone(), Entry { fault, count });
-        self.changed(&entries);
         Ok(())
     }
 
@@ -138,15 +158,33 @@ impl Target for FaultRegistry {
         let mut entries = self.entries();
         let entry = entries.remove(name)?;
         self.changed(&entries);
-        let receipt = receipt(&entry);
+        let receipt = receipt(name, &entry);
         PodLinks::of_process().set(name, None);
         Some(receipt)
     }
 
     fn list(&self) -> Vec<InForce> {
         let entries = self.entries();
-        let describe = |entry: &Entry| InForce { fault: Some(entry.fault.clone()), receipt: Some(receipt(entry)) };
-        entries.values().map(describe).collect()
+        let active = entries.iter().filter_map(|(name, entry)| {
+            let Payload::Process(what) = &entry.payload else { return None };
+            let fault = Fault { name: name.clone(), what: Some(what.clone()) };
+            Some(InForce { fault: Some(fault), receipt: Some(receipt(name, entry)) })
+        });
+        active.collect()
+    }
+
+    fn inject_pod_fault(&self, name: &str, fault: PodFault) -> Result<(), String> {
+        self.insert(name, Payload::Pods(fault));
+        Ok(())
+    }
+
+    fn list_pod_faults(&self) -> Vec<PodFaultStatus> {
+        let entries = self.entries();
+        let statuses = entries.iter().filter_map(|(name, entry)| {
+            let Payload::Pods(fault) = &entry.payload else { return None };
+            Some(PodFaultStatus { name: name.clone(), fault: Some(fault.clone()), receipt: Some(receipt(name, entry)) })
+        });
+        statuses.collect()
     }
 }
 

@@ -9,8 +9,8 @@ use squall_platform::net::UnixListener;
 use squall_platform::task;
 use squall_proto::squall::faults::v1::faults_server::{Faults, FaultsServer};
 use squall_proto::squall::faults::v1::{
-    Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt, Step,
-    SyncLinksReply, SyncLinksRequest, TapOrder,
+    Fault, HealReply, HealRequest, InForce, InjectPodFaultRequest, InjectReply, InjectRequest, ListPodFaultsReply,
+    ListReply, ListRequest, PodFault, PodFaultStatus, Receipt, Step, SyncLinksReply, SyncLinksRequest, TapOrder,
 };
 use tonic::service::Routes;
 use tonic::{Request, Response, Status, Streaming};
@@ -25,8 +25,16 @@ pub trait Target: Send + Sync + 'static {
     /// Removes a fault and returns its receipt, which reports the fault's effect. Returns `None` if no fault has this
     /// name.
     fn heal(&self, name: &str) -> Option<Receipt>;
-    /// Returns the active faults.
+    /// Returns the active faults, except those on pods.
     fn list(&self) -> Vec<InForce>;
+    /// Like [`Self::inject`], for a fault on pods.
+    fn inject_pod_fault(&self, _name: &str, _fault: PodFault) -> Result<(), String> {
+        Err("this process supports no faults on pods".to_owned())
+    }
+    /// Returns the active faults on pods.
+    fn list_pod_faults(&self) -> Vec<PodFaultStatus> {
+        Vec::new()
+    }
 }
 
 struct Service(Arc<dyn Target>);
@@ -62,6 +70,19 @@ impl Faults for Service {
 
     async fn list(&self, _: Request<ListRequest>) -> Result<Response<ListReply>, Status> {
         Ok(Response::new(ListReply { faults: self.0.list() }))
+    }
+
+    async fn inject_pod_fault(&self, request: Request<InjectPodFaultRequest>) -> Result<Response<InjectReply>, Status> {
+        let InjectPodFaultRequest { name, fault } = request.into_inner();
+        let fault = fault.ok_or_else(|| Status::invalid_argument("the request has no fault"))?;
+        let text = format!("{name}: {fault:?}");
+        self.0.inject_pod_fault(&name, fault).map_err(Status::invalid_argument)?;
+        tracing::warn!(fault = text, "fault injected");
+        Ok(Response::new(InjectReply {}))
+    }
+
+    async fn list_pod_faults(&self, _: Request<ListRequest>) -> Result<Response<ListPodFaultsReply>, Status> {
+        Ok(Response::new(ListPodFaultsReply { faults: self.0.list_pod_faults() }))
     }
 }
 

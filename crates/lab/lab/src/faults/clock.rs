@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
-use squall_server::faults::{ClockFault, What};
+use squall_server::faults::{ClockFault, Payload, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};
@@ -69,7 +69,7 @@ impl FaultKind for Clock {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let what = What::Clock(ClockFault { skew_ms: self.skew.0 });
+        let what = Payload::Process(What::Clock(ClockFault { skew_ms: self.skew.0 }));
         Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 

@@ -6,7 +6,7 @@ use clap::Args;
 use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_server::faults::{DiskFault, What};
+use squall_server::faults::{DiskFault, Payload, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};
@@ -34,7 +34,7 @@ impl FaultKind for FullDisk {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let what = What::Disk(DiskFault { sync_delay_ms: 0, full: true });
+        let what = Payload::Process(What::Disk(DiskFault { sync_delay_ms: 0, full: true }));
         Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MayExit })
     }
 

@@ -6,10 +6,10 @@ use clap::Args;
 use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_server::faults::{RuntimeFault, What};
+use squall_server::faults::{Payload, PodEffect, PodFault};
 
 use super::in_process::{InProcessFault, Survival};
-use super::kind::{Effect, FaultKind, Injector, Track};
+use super::kind::{FaultKind, Injector, Track};
 use super::victim::{Victim, nodes};
 
 /// Makes the runtime hang. Its containers keep serving, but none can be started or stopped.
@@ -22,7 +22,7 @@ pub struct Hang {
     victim: Victim,
 }
 
-const UNIT: &str = "runtime calls held up";
+pub const UNIT: &str = "runtime calls held up";
 
 impl FaultKind for Hang {
     const FORM: &'static str = "VICTIM";
@@ -31,16 +31,13 @@ impl FaultKind for Hang {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let what = What::Runtime(RuntimeFault {});
+        let description = "the runtime hangs".to_owned();
+        let what = Payload::Pods(PodFault { description, effect: PodEffect::Hang.into(), ..PodFault::default() });
         Injector::InProcess(InProcessFault { victim: &self.victim, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 
     fn generate(random: &mut Rng) -> Self {
         Self { victim: Victim::Node(random.usize(..3)) }
-    }
-
-    fn recognize(what: &What) -> Option<Effect> {
-        matches!(what, What::Runtime(_)).then(|| Effect { text: "the runtime hangs".to_owned(), unit: Some(UNIT) })
     }
 }
 

@@ -8,7 +8,7 @@ use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, de};
 use squall_api::{Kind, duration};
-use squall_server::faults::{WatchFault, What};
+use squall_server::faults::{Payload, WatchFault, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};
@@ -66,7 +66,7 @@ impl FaultKind for Hold {
         let kind = self.kind.clone();
         let object = self.object.clone();
         let delay_ms = milliseconds(self.delay);
-        let what = What::Watch(WatchFault { kind, object, delay_ms });
+        let what = Payload::Process(What::Watch(WatchFault { kind, object, delay_ms }));
         Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 

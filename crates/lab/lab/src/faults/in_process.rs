@@ -9,7 +9,7 @@ use anyhow::ensure;
 use squall_cluster::{MemberName, ProcessState, Role};
 use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
-use squall_server::faults::{FaultClient, FaultClientError, What};
+use squall_server::faults::{Fault, FaultClient, FaultClientError, Payload, What};
 
 use super::harm::watch_harm;
 use super::{FaultContext, NotRunning, Victim};
@@ -25,7 +25,7 @@ pub struct InProcessFault<'a> {
     /// The members to inject the fault into.
     pub victim: &'a Victim,
     /// The fault's type and parameters.
-    pub what: What,
+    pub what: Payload,
     /// The unit of the count in the receipt, such as `fsyncs held up`.
     pub unit: &'static str,
     /// Whether a member is expected to survive the fault.
@@ -87,10 +87,8 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     let InProcessFault { victim, what, unit, survival } = fault;
     let members = context.members(victim).await?;
     let harm = match what {
-        What::Watch(watch) => watch_harm(watch, &members),
-        What::Link(_) | What::Disk(_) | What::Clock(_) | What::Node(_) | What::Runtime(_) | What::Pods(_) => {
-            Harm::ControlPlane
-        }
+        Payload::Process(What::Watch(watch)) => watch_harm(watch, &members),
+        Payload::Process(_) | Payload::Pods(_) => Harm::ControlPlane,
     };
     let may_exit = *survival == Survival::MayExit;
     let mut injections = Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm };
@@ -98,8 +96,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     // disrupt.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
         let fault_client = context.cluster.lock().await.switch(member)?;
-        let fault = squall_server::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
-        match inject_with_retry(member, &fault_client, fault, context).await {
+        match inject_with_retry(member, &fault_client, name, what, context).await {
             Ok(()) => {
                 let victim = member.to_string();
                 injections.all.push(Injection {
@@ -125,12 +122,17 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
 async fn inject_with_retry(
     member: MemberName,
     fault_client: &FaultClient,
-    fault: squall_server::faults::Fault,
+    name: &str,
+    payload: &Payload,
     context: &FaultContext<'_>,
 ) -> anyhow::Result<()> {
     let start = Instant::now();
     loop {
-        match fault_client.inject(fault.clone()).await {
+        let result = match payload.clone() {
+            Payload::Process(what) => fault_client.inject(Fault { name: name.to_owned(), what: Some(what) }).await,
+            Payload::Pods(fault) => fault_client.inject_pod_fault(name, fault).await,
+        };
+        match result {
             Ok(()) => return Ok(()),
             Err(error @ (FaultClientError::Rejected(_) | FaultClientError::NoSuchFault(_))) => return Err(error.into()),
             Err(error @ FaultClientError::NoResponse(_)) => {

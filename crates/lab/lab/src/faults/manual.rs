@@ -7,10 +7,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::Context;
+use futures_util::future::try_join;
 use serde::Serialize;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
 use squall_referee::evidence::{self, Harm};
-use squall_server::faults::{InForce, LinkFault, Receipt, What};
+use squall_server::faults::{InForce, LinkFault, PodEffect, PodFaultStatus, Receipt, What};
 
 use super::in_process::describe_receipt;
 use super::manual_log::FaultLog;
@@ -193,11 +194,28 @@ async fn query_member(cluster: &Cluster, member: MemberName) -> Vec<InjectedFaul
         Ok(fault_client) => fault_client,
         Err(error) => return unreachable(format!("{error:#}")),
     };
-    match tokio::time::timeout(QUERY_TIMEOUT, fault_client.list()).await {
-        Ok(Ok(faults)) => faults.into_iter().filter_map(|fault| to_injected_fault(member, fault)).collect(),
+    match tokio::time::timeout(QUERY_TIMEOUT, try_join(fault_client.list(), fault_client.list_pod_faults())).await {
+        Ok(Ok((own, on_pods))) => {
+            let own = own.into_iter().filter_map(|fault| to_injected_fault(member, fault));
+            own.chain(on_pods.into_iter().filter_map(|status| pod_fault(member, status))).collect()
+        }
         Ok(Err(error)) => unreachable(format!("{error:#}")),
         Err(_) => unreachable(format!("no response within {QUERY_TIMEOUT:?}")),
     }
+}
+
+fn pod_fault(member: MemberName, status: PodFaultStatus) -> Option<InjectedFault> {
+    let (fault, receipt) = (status.fault?, status.receipt?);
+    let listed =
+        InjectedFault { name: status.name, has_effect: receipt.count > 0, ..process_fault(member, &fault.description) };
+    // A hang aims at a node rather than at chosen pods.
+    if fault.effect() == PodEffect::Hang {
+        let unit = Some(super::hang::UNIT);
+        return Some(InjectedFault { receipt: describe_receipt(&receipt, unit), unit, ..listed });
+    }
+    let receipt =
+        if fault.link.is_some() && listed.has_effect { format!("{} at {member}", receipt.text) } else { String::new() };
+    Some(InjectedFault { receipt, is_on_pods: true, ..listed })
 }
 
 fn to_injected_fault(member: MemberName, active: InForce) -> Option<InjectedFault> {
@@ -206,17 +224,6 @@ fn to_injected_fault(member: MemberName, active: InForce) -> Option<InjectedFaul
         return Some(process_fault(member_of(node)?, "not running"));
     }
     let has_effect = active.receipt.as_ref().is_some_and(|receipt| receipt.count > 0);
-    if let Some(What::Pods(pods)) = &fault.what {
-        let receipt = active.receipt.filter(|receipt| pods.link.is_some() && receipt.count > 0);
-        let receipt = receipt.map(|receipt| format!("{} at {member}", receipt.text)).unwrap_or_default();
-        return Some(InjectedFault {
-            name: fault.name,
-            receipt,
-            is_on_pods: true,
-            has_effect,
-            ..process_fault(member, &pods.description)
-        });
-    }
     let effect = recognize(fault.what.as_ref()?)?;
     let receipt = active.receipt.map(|receipt| describe_receipt(&receipt, effect.unit)).unwrap_or_default();
     let link = if let Some(What::Link(link)) = fault.what { Some(link) } else { None };

@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::bail;
 use futures_util::future::join_all;
 use squall_cluster::{MemberName, ProcessState, Role};
-use squall_server::faults::{self, Fault, FaultClient, FaultClientError, PodEffect, PodFault, Receipt, Target, What};
+use squall_server::faults::{self, FaultClient, FaultClientError, PodEffect, PodFault, Receipt, Target};
 use tokio::time::timeout;
 
 use super::FaultContext;
@@ -37,13 +37,12 @@ impl Delivery {
 
     /// Sends the fault to each running member that needs it and does not have it yet.
     pub async fn send(&mut self, fault: &PodFault, context: &FaultContext<'_>) -> anyhow::Result<()> {
-        let named = |name: &String| Fault { name: name.clone(), what: Some(What::Pods(fault.clone())) };
         let roles: &[Role] = match (&fault.link, fault.effect()) {
             (Some(_), _) => &[Role::Crowd, Role::Runtime, Role::Kubelet, Role::ControllerManager],
             (None, PodEffect::Unready) => &[Role::Crowd, Role::Kubelet],
             (None, _) => &[Role::Crowd, Role::Runtime],
         };
-        faults::process().inject(named(&self.own_name)).map_err(anyhow::Error::msg)?;
+        faults::process().inject_pod_fault(&self.own_name, fault.clone()).map_err(anyhow::Error::msg)?;
         let mut cluster = context.cluster.lock().await;
         cluster.reload_members()?;
         let mut requests = Vec::new();
@@ -55,9 +54,9 @@ impl Delivery {
                 Some(holder) => holder.client.clone(),
                 None => cluster.switch(member)?,
             };
-            let fault = named(&self.name);
+            let name = &self.name;
             requests.push(async move {
-                let response = timeout(RESPONSE_TIMEOUT, client.inject(fault)).await;
+                let response = timeout(RESPONSE_TIMEOUT, client.inject_pod_fault(name, fault.clone())).await;
                 let confirmed = wanted.filter(|_| matches!(response, Ok(Ok(()))));
                 (member, Holder { client, confirmed }, matches!(response, Ok(Err(FaultClientError::Rejected(_)))))
             });
@@ -78,9 +77,11 @@ impl Delivery {
 
     /// Returns how often the fault has taken effect in the members that respond.
     pub async fn count(&self) -> u64 {
-        let lists = join_all(self.holders.values().map(|holder| timeout(RESPONSE_TIMEOUT, holder.client.list()))).await;
+        let lists =
+            join_all(self.holders.values().map(|holder| timeout(RESPONSE_TIMEOUT, holder.client.list_pod_faults())))
+                .await;
         let active = lists.into_iter().flatten().flatten().flatten();
-        active.filter_map(|active| (active.fault?.name == self.name).then_some(active.receipt?.count)).sum()
+        active.filter_map(|active| (active.name == self.name).then_some(active.receipt?.count)).sum()
     }
 
     /// Ends the fault everywhere. Returns the receipts that show an effect, each with the name of its process.

@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_cluster::Role;
-use squall_server::faults::{DiskFault, What};
+use squall_server::faults::{DiskFault, Payload, What};
 
 use super::Victim;
 use super::in_process::{InProcessFault, Survival};
@@ -42,7 +42,7 @@ impl FaultKind for SlowDisk {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let what = What::Disk(DiskFault { sync_delay_ms: milliseconds(self.sync), full: false });
+        let what = Payload::Process(What::Disk(DiskFault { sync_delay_ms: milliseconds(self.sync), full: false }));
         Injector::InProcess(InProcessFault { victim: &self.of, what, unit: UNIT, survival: Survival::MustSurvive })
     }
 
