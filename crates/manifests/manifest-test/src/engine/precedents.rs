@@ -1,8 +1,12 @@
 //! Reconsiders the errors of a repair or a revert. The old version is the evidence for many errors, which is wrong if the old
 //! version is the mistake. The nearest ancestor that works is then the evidence.
 
+use std::collections::BTreeSet;
+
+use squall_api::core::v1::VolumeMount;
 use squall_manifest_files::target::Target;
-use squall_manifest_model::Model;
+use squall_manifest_model::{Model, Workload};
+use squall_workload::program::data::is_lasting;
 
 use super::{TargetOutcome, examine_aside};
 use crate::application::old_version;
@@ -149,11 +153,30 @@ fn is_caused_by_leaving(target: &TargetOutcome, finding: &Finding, to_base: &Ste
         // Going back to the data that the base has hidden is the repair.
         let mut hidden = to_base.errors.iter().filter(|it| it.rule.harm() == Some(Harm::LostData));
         let restores_data = hidden.any(|it| workload_name(&to_base.model, it) == workload_name(&target.model, finding));
-        let loses_data = harm == Harm::LostData && (is_of_upgrade || !restores_data);
+        let loses_data =
+            harm == Harm::LostData && (is_of_upgrade || !restores_data || unmounts_data(&target.model, finding));
         return loses_data || (is_of_upgrade && is_refused(&target.model) && !is_refused(&to_base.model));
     }
     let loss = finding.workload.and_then(|index| harm::loss(finding, &[], &target.behaviors[index]));
     breaks(target, finding) || (is_of_upgrade && loss.is_some_and(|it| it.outage.as_secs() > 0))
+}
+
+/// Whether the workload of a finding loses a mount of lasting data. A mount stays if it keeps its path or its files.
+fn unmounts_data(model: &Model, finding: &Finding) -> bool {
+    let Some(new) = finding.workload.map(|index| &model.workloads[index]) else { return false };
+    let kept = lasting_mounts(new);
+    let paths = BTreeSet::from_iter(kept.iter().map(|it| &it.mount_path));
+    let files = BTreeSet::from_iter(kept.iter().map(|it| (&it.name, &it.sub_path)));
+    let mut old = model.predecessor(new).into_iter().flat_map(lasting_mounts);
+    old.any(|it| !paths.contains(&it.mount_path) && !files.contains(&(&it.name, &it.sub_path)))
+}
+
+/// Returns the writable mounts of all running containers whose files outlive the pod.
+fn lasting_mounts(workload: &Workload) -> Vec<&VolumeMount> {
+    let volumes = workload.pod().volumes.iter().filter(|it| is_lasting(&it.volume_source)).map(|it| &it.name);
+    let lasting = BTreeSet::from_iter(volumes.chain(workload.fields.claim_templates.iter().map(|it| &it.name)));
+    let mounts = workload.running_containers().flat_map(|it| &it.volume_mounts);
+    mounts.filter(|it| !it.read_only && lasting.contains(&it.name)).collect()
 }
 
 /// Returns the standing of a finding according to `since`, the test of the upgrade from the ancestor.
