@@ -3,7 +3,7 @@
 use squall_api::core::v1::PodSpec;
 use squall_api::error::Reason;
 use squall_api::kinds::SchemaDefinedObject;
-use squall_api::{Kind, Object};
+use squall_api::{Kind, Object, patch};
 use squall_client::{ResourceRef, WriteOptions, manifest};
 
 use crate::cli::DryRun;
@@ -41,7 +41,15 @@ pub fn write_options(dry_run: DryRun, field_manager: Option<&str>) -> WriteOptio
     }
 }
 
+/// Returns the patch type for `kind`. Custom resources do not support strategic merge, so they use a JSON merge patch.
+pub const fn patch_type(kind: Kind) -> &'static str {
+    if kind.is_custom() { patch::MERGE } else { patch::STRATEGIC }
+}
+
 /// Fetches an object, applies `change` to it and writes it back, retrying after a conflict.
+///
+/// An update never overwrites a concurrent change, but during a rollout each one may conflict with a write of the
+/// status. The last attempt therefore sends only the changed fields, as kubectl always does.
 ///
 /// Returns the changed object, or `None` if the change has no effect. With `--dry-run=client`, nothing is written.
 pub async fn modify(
@@ -62,7 +70,14 @@ pub async fn modify(
             return Ok(Some(after));
         }
         let options = write_options(dry_run, field_manager);
-        match context.client.update(resource, manifest(&after), options).await {
+        let written = if attempt < MAX_ATTEMPTS {
+            context.client.update(resource, manifest(&after), options).await
+        } else {
+            let before = before.to_json();
+            let patch = patch::three_way(resource.kind, &before, &after.to_json(), &before);
+            context.client.patch_as(resource, patch_type(resource.kind), patch.to_string().into_bytes(), options).await
+        };
+        match written {
             Ok(reply) => {
                 warnings(&reply.warnings);
                 return Ok(Some(reply.object()?));

@@ -1,5 +1,6 @@
 //! Tests what a new user runs first, on real processes.
 
+mod busy_rollout;
 mod client_interrupted;
 mod demo;
 mod lite;

@@ -4,12 +4,12 @@ use serde_json::json;
 use similar::TextDiff;
 use squall_api::{Object, manifest, patch};
 
-use super::apply::{LAST_APPLIED, normalize, patch_type};
+use super::apply::{LAST_APPLIED, normalize};
 use crate::cli::{DiffArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::manifests::{self, Depth, Document};
-use crate::modify::write_options;
+use crate::modify::{patch_type, write_options};
 use crate::output::{ManagedFields, json_of, text};
 use crate::selection;
 

@@ -10,12 +10,11 @@ use squall_api::{Object, manifest, patch};
 use squall_client::{Error, ResourceRef};
 use squall_cluster::own_name;
 
-use super::apply::patch_type;
 use super::change_cause::{CHANGE_CAUSE, Cause, command_line, record_change_in_manifest, warn_record_deprecated};
 use crate::cli::EditArgs;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::write_options;
+use crate::modify::{patch_type, write_options};
 use crate::output::{Changes, ManagedFields, json_of, line_error, list_of, warnings};
 use crate::selection;
 

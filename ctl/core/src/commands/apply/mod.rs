@@ -4,7 +4,7 @@
 mod migration;
 
 use serde_json::{Value, json};
-use squall_api::{Kind, Object, manifest, patch};
+use squall_api::{Object, manifest, patch};
 use squall_cluster::own_name;
 
 use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
@@ -12,7 +12,7 @@ use crate::cli::{ApplyArgs, ApplyCommand, DryRun};
 use crate::context::{Context, FIELD_MANAGER};
 use crate::failure::Failure;
 use crate::manifests::{self, Document};
-use crate::modify::{MAX_ATTEMPTS, write_options};
+use crate::modify::{MAX_ATTEMPTS, patch_type, write_options};
 use crate::output::{Changes, indented, line, line_error, text, warnings};
 use crate::selection::{self, Namespaces};
 
@@ -211,11 +211,6 @@ fn patch_for(document: &Document, live: &Object) -> Value {
     }
     let original = applied.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_else(|| json!({}));
     patch::three_way(document.kind, &original, &document.json, &live.to_json())
-}
-
-/// Returns the patch type for `kind`. Custom resources do not support strategic merge, so they use a JSON merge patch.
-pub const fn patch_type(kind: Kind) -> &'static str {
-    if kind.is_custom() { patch::MERGE } else { patch::STRATEGIC }
 }
 
 /// Prepares a manifest for comparison: sets its namespace and ensures that it has an annotations map. Without the map,
