@@ -1,5 +1,5 @@
-# The Deployment of deployment.yaml with a longer preStop hook. With four updates at once and the fast timing,
-# the nodes of a busy machine can need more than the usual hook to learn that a pod is terminating.
+# The Deployment of deployment.yaml with a longer preStop hook. With the fast timing, the nodes of a busy machine can need
+# more than the usual hook to learn that a pod is terminating: during four updates at once, or after both leaders die.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,6 +1,6 @@
 # The chapter's Deployment, configured to lose no requests. A pod gets requests only after it passes its readiness probe.
 # On termination, the preStop hook keeps the pod serving until no node sends it requests. The hook waits longer than the
-# control plane takes to elect new leaders.
+# control plane usually takes to elect new leaders.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -9,7 +9,7 @@ cluster: {checkers: 2}
 arms:
 - name: storm
   steps:
-  - ctl: create -f ../careful/deployment.yaml
+  - ctl: create -f ../careful/deployment-long-hook.yaml
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
   - fault: {kill: controller-leader}

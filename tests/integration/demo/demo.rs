@@ -37,3 +37,20 @@ async fn demo_passes_and_reports_its_figures() {
     ];
     assert_eq!(phases, expected.map(Phase::as_str), "{}", output.stderr);
 }
+
+/// On a busy machine, the standby can take several times as long as usual to take over.
+#[tokio::test]
+async fn slow_takeover_loses_no_request() {
+    let _serial = SERIAL.lock().await;
+    let pause = "  - {fault: {pause: controller-standby}, for: 3500ms}\n  - ctl: set image";
+    let scenario = include_str!("../../../crates/lab/lab/src/demo/demo.yaml")
+        .replace("../careful", "careful")
+        .replace("  - ctl: set image", pause);
+    assert!(scenario.contains(pause));
+    let dir = tempfile::tempdir().unwrap();
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/careful");
+    std::os::unix::fs::symlink(examples, dir.path().join("careful")).unwrap();
+    std::fs::write(dir.path().join("slow.yaml"), scenario).unwrap();
+    let ctl = Ctl::in_dir(dir.path()).unwrap();
+    ctl.succeed("chaos run slow.yaml --backend simulation --seeds 1..4 --no-shrink").await.unwrap();
+}

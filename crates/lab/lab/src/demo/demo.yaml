@@ -7,8 +7,10 @@ cluster: {links: false}
 arms:
 - name: default
   steps:
-  - ctl: create -f ../careful/deployment.yaml
+  # Without a leader, nothing removes a terminating pod from the Service, so its hook must outlast even a slow takeover.
+  - ctl: create -f ../careful/deployment-long-hook.yaml
   - await: {rolledOut: {deployment: kubia}}
+  - ctl: label pods --all version=v1
   - load: {service: kubia, clients: 4}
   - await: {served: {version: v1, requests: '>=1'}}
   - fault: {kill: raft-leader}
@@ -19,6 +21,8 @@ arms:
     when: {newReplicaSet: {deployment: kubia, image: 'luksa/kubia:v2', replicas: '>=2'}}
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - await: {rolledOut: {deployment: kubia, image: 'luksa/kubia:v2'}}
+  # There are leaders again, so the demo need not wait for the whole hook.
+  - ctl: delete pods -l version=v1 --grace-period=25 --wait=false --ignore-not-found
   - heal: raft-leader
   - heal: controller-leader
   - await: {served: {version: v2, requests: '>=1'}}
