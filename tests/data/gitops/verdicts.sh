@@ -314,13 +314,15 @@ store() {
         'volumes: [{name: d, persistentVolumeClaim: {claimName: d}}, {name: e, persistentVolumeClaim: {claimName: e}}]' |
         sed 's/replicas: 2/replicas: 1/')"
 }
-# revert MOUNTS_OF_THE_BASE
+# revert MOUNTS_OF_THE_BASE NAME_OF_THE_APP_IN_THE_BASE
 revert() {
     rm -rf .git; git init -q
     store '{name: d, mountPath: /d}'; commit
-    store "$1"; commit
+    store "$1"; sed -i "s/{name: a,/{name: $2,/" app/store.yaml; commit
     git revert -n HEAD
     change --only upgrade,application
 }
-revert '{name: d, mountPath: /d, subPath: new}'; has 'exit 0'
-revert '{name: d, mountPath: /d, subPath: new}, {name: e, mountPath: /e}'; has 'exit 1' 'error lost-data'
+for name in a renamed; do
+    revert '{name: d, mountPath: /d, subPath: new}' $name; has 'exit 0'
+    revert '{name: d, mountPath: /d, subPath: new}, {name: e, mountPath: /e}' $name; has 'exit 1' 'error lost-data'
+done

@@ -167,26 +167,32 @@ fn unmounts_data(model: &Model, finding: &Finding) -> bool {
     let Some(new) = finding.workload.map(|index| &model.workloads[index]) else { return false };
     let Some(old) = model.predecessor(new) else { return false };
     old.running_containers().any(|container| {
-        // The mounts of a renamed or removed container may continue in any other.
-        let successor = new.running_containers().find(|it| it.name == container.name);
-        let kept =
-            successor.map_or_else(|| lasting_mounts(new, new.running_containers()), |it| lasting_mounts(new, [it]));
-        let paths = BTreeSet::from_iter(kept.iter().map(|it| &it.mount_path));
-        let files = BTreeSet::from_iter(kept.iter().map(|it| (&it.name, &it.sub_path)));
-        let mut mounts = lasting_mounts(old, [container]).into_iter();
-        mounts.any(|it| !paths.contains(&it.mount_path) && !files.contains(&(&it.name, &it.sub_path)))
+        let mounts = lasting_mounts(old, container);
+        !successors(container, old, new).into_iter().any(|successor| {
+            let kept = lasting_mounts(new, successor);
+            let paths = BTreeSet::from_iter(kept.iter().map(|it| &it.mount_path));
+            let files = BTreeSet::from_iter(kept.iter().map(|it| (&it.name, &it.sub_path)));
+            mounts.iter().all(|it| paths.contains(&it.mount_path) || files.contains(&(&it.name, &it.sub_path)))
+        })
     })
 }
 
-/// Returns the writable mounts of `containers` whose files outlive the pod.
-fn lasting_mounts<'a>(
-    workload: &Workload,
-    containers: impl IntoIterator<Item = &'a Container>,
-) -> Vec<&'a VolumeMount> {
+/// Returns the containers of `new` that may continue a container of `old`: the one with its name, or else those with new
+/// names. If there are none, the container was removed, and any other may take over.
+fn successors<'a>(container: &Container, old: &Workload, new: &'a Workload) -> Vec<&'a Container> {
+    if let Some(same) = new.running_containers().find(|it| it.name == container.name) {
+        return vec![same];
+    }
+    let old_names = BTreeSet::from_iter(old.running_containers().map(|it| &it.name));
+    let renamed = Vec::from_iter(new.running_containers().filter(|it| !old_names.contains(&it.name)));
+    if renamed.is_empty() { new.running_containers().collect() } else { renamed }
+}
+
+/// Returns the writable mounts of a container whose files outlive the pod.
+fn lasting_mounts<'a>(workload: &Workload, container: &'a Container) -> Vec<&'a VolumeMount> {
     let volumes = workload.pod().volumes.iter().filter(|it| is_lasting(&it.volume_source)).map(|it| &it.name);
     let lasting = BTreeSet::from_iter(volumes.chain(workload.fields.claim_templates.iter().map(|it| &it.name)));
-    let mounts = containers.into_iter().flat_map(|it| &it.volume_mounts);
-    mounts.filter(|it| !it.read_only && lasting.contains(&it.name)).collect()
+    container.volume_mounts.iter().filter(|it| !it.read_only && lasting.contains(&it.name)).collect()
 }
 
 /// Returns the standing of a finding according to `since`, the test of the upgrade from the ancestor.
