@@ -1,5 +1,6 @@
 //! Tests `squall why` without an object, which surveys a namespace.
 
+use crate::ingress::address_of;
 use crate::verified_fixes::{APP, Shop};
 
 #[tokio::test]
@@ -38,6 +39,21 @@ async fn survey_shows_an_unused_claim_only_if_a_release_waits_for_it() {
         output.contains("export is waiting for its first consumer") && output.contains("web has failed"),
         "{output}"
     );
+}
+
+#[tokio::test]
+async fn survey_shows_a_failed_health_check_of_a_load_balancer() {
+    let shop = Shop::with_nodes(1).await;
+    shop.apply("v1", "Service", "web", "spec: {type: ExternalName, externalName: shop.example}").await;
+    let spec = "spec: {defaultBackend: {service: {name: web, port: {number: 80}}}}";
+    shop.apply("networking.k8s.io/v1", "Ingress", "web", spec).await;
+    address_of(&shop.ctl, "ingress web -n shop").await.unwrap();
+    for (state, is_shown) in [("HEALTHY", false), ("UNHEALTHY", true)] {
+        let annotation = format!(r#"ingress.kubernetes.io/backends={{"web":"{state}"}}"#);
+        shop.run(&format!("annotate ingress web --overwrite {annotation}")).await;
+        let output = shop.run("why").await;
+        assert_eq!(output.contains("health check fails for web"), is_shown, "{output}");
+    }
 }
 
 #[tokio::test]

@@ -185,7 +185,9 @@ fn broken_paths(snapshot: &Snapshot, namespace: &str, listed: &[Diagnosis]) -> V
     entries.retain(|service| service.meta().owner_references.is_empty());
     entries.extend(root_cause::routes(snapshot, namespace));
     let all = entries.into_iter().map(|entry| root_cause::diagnose(snapshot, entry, &Need::Requests(None)));
-    all.filter(|found| found.outlook == Outlook::Stuck && !roots.contains(&root(found))).collect()
+    // A route that reports its own problem, such as a failed health check, is listed even if that may clear by itself.
+    let is_broken = |found: &Diagnosis| found.outlook == Outlook::Stuck || found.reason == Reason::Route;
+    all.filter(|found| is_broken(found) && !roots.contains(&root(found))).collect()
 }
 
 /// Returns the Helm releases in `namespace` whose status, such as `deployed`, satisfies `has_status`.
