@@ -4,8 +4,8 @@ use serde_json::json;
 use squall_api::Kind;
 use squall_api::core::v1::{Container, Pod, PodSpec, Service};
 use squall_api::labels::Selector;
-use squall_objects::ObjectId;
 use squall_objects::hosts::Hosts;
+use squall_objects::{ObjectId, Usage};
 use squall_workload::fact::Premise;
 use squall_workload::object::Object;
 use squall_workload::program::{Address, Lifetime, Resource, infer};
@@ -19,6 +19,9 @@ use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::{Snapshot, typed};
 use crate::status::container_statuses;
+
+/// The ConfigMap that every pod mounts. It holds no settings.
+const ROOT_CA: &str = "kube-root-ca.crt";
 
 /// What the program in a container does.
 #[derive(Default)]
@@ -89,10 +92,19 @@ pub fn any_setting(snapshot: &Snapshot, pod: &Pod, test: impl Fn(&str) -> bool) 
     })
 }
 
+/// Whether a pod takes variables or files from a Secret, or from a ConfigMap that could not be read.
+pub fn has_unread_settings(snapshot: &Snapshot, pod: &Pod) -> bool {
+    squall_objects::pod_references(&pod.spec).into_iter().any(|reference| {
+        let target = Target::new(reference.kind, &pod.metadata.namespace, reference.name);
+        matches!(reference.usage, Usage::Environment { .. } | Usage::Mount { .. })
+            && reference.name != ROOT_CA
+            && (reference.kind == Kind::Secret || snapshot.find(&target).is_none())
+    })
+}
+
 fn config_maps<'a>(snapshot: &Snapshot, namespace: &str, pods: impl Iterator<Item = &'a PodSpec>) -> Vec<Object> {
     let references = pods.flat_map(squall_objects::pod_references);
-    // Skip `kube-root-ca.crt`, which every pod mounts.
-    let references = references.filter(|it| it.kind == Kind::ConfigMap && it.name != "kube-root-ca.crt");
+    let references = references.filter(|it| it.kind == Kind::ConfigMap && it.name != ROOT_CA);
     let names: std::collections::BTreeSet<&str> = references.map(|it| it.name).collect();
     let config_maps = names.into_iter().filter_map(|name| snapshot.get(Kind::ConfigMap, namespace, name));
     config_maps.map(|map| Object::live(Kind::ConfigMap, map.to_json())).collect()

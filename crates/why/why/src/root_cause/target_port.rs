@@ -61,7 +61,8 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, pods: 
     let is_logged = listeners.iter().any(|(listened, _)| *listened == meant.container_port);
     let is_certain = is_logged || service_ports::serves_users(&pod.spec, meant);
     // The patch would break an app that does listen on `number`. A second Service may well lead to a second port.
-    let has_evidence = is_logged || (is_certain && unused.flatten().is_some());
+    let has_evidence =
+        is_logged || (is_certain && unused.flatten().is_some() && !program::has_unread_settings(snapshot, pod));
     let finding = problem(format!("declares only {} for users", meant.container_port))
         .remedies(service::retarget(service, port, meant).filter(|_| has_evidence));
     let advice = format!("correct the targetPort, or declare port {number} if the app does listen on it");

@@ -702,6 +702,9 @@ cases:
   custom: *to-3000
   both: *configured
   objects: [{kind: ConfigMap, metadata: {name: settings}, data: {app.conf: "proxy_pass http://cart.example:3000;"}}]
+- {name: undeclared port that a Secret may set, custom: *to-3000, both: {container: {ports: *http, envFrom: [{secretRef: {name: settings}}]}}}
+- {name: undeclared port that an unreadable ConfigMap may set, custom: *to-3000, both: *configured, forbidden: configmaps}
+- {name: undeclared port beside a pull secret, custom: *to-3000, both: {container: {ports: *http}, imagePullSecrets: [{name: login}]}}
 - {name: selector of a numbered sibling, custom: {kind: Service, metadata: {name: front}, spec: {selector: {app: web2}}}}
 - {name: Service named after its workload, custom: {kind: Service, metadata: {name: web-svc}, spec: {selector: {run: shop}}}}
 - name: unknown controller in the policy's namespace
