@@ -33,7 +33,7 @@ mod targets;
 mod upstream;
 mod watches;
 
-pub use detect::{Refusal, detect, refusal};
+pub use detect::{Refusal, detect, ingress_class, refusal};
 pub use edge::{Config, Edge};
 pub use endpoints::READINESS_GATE;
 pub use inputs::{Changes, Inputs};

@@ -90,6 +90,7 @@ pub fn hinted_by(route: &Value) -> Option<Product> {
 }
 
 /// Returns the IngressClass that an Ingress names, or else the default one.
+#[must_use]
 pub fn ingress_class<'a>(ingress: &Value, related: &[&'a Value]) -> Option<&'a Value> {
     match ingress_class_name(ingress) {
         Some(name) => find(related, "IngressClass", "", name),

@@ -8,6 +8,7 @@ mod refusal;
 use serde_json::Value;
 
 use class::Product;
+pub use class::ingress_class;
 pub(crate) use class::{Class, class_of};
 pub use refusal::{Refusal, refusal};
 

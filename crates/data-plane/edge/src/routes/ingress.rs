@@ -46,12 +46,17 @@ fn nginx<'a>(ingress: &'a Value, name: &str) -> Option<&'a str> {
     annotation(ingress, &format!("{NGINX}/{name}")).filter(|value| !value.is_empty())
 }
 
+/// Returns whether an annotation makes ingress-nginx read the paths of an Ingress as regular expressions.
+#[must_use]
+pub fn uses_regex(ingress: &Value) -> bool {
+    nginx(ingress, "use-regex") == Some("true") || nginx(ingress, "rewrite-target").is_some()
+}
+
 fn pattern(ingress: &Value, entry: &Value) -> Pattern {
     let path = stated(entry, "/path").unwrap_or("/");
-    let uses_regex = nginx(ingress, "use-regex") == Some("true") || nginx(ingress, "rewrite-target").is_some();
     match (text(entry, "/pathType"), path.strip_suffix('*')) {
         ("Exact", _) => Pattern::Exact(path.to_owned()),
-        _ if uses_regex => Pattern::nginx_regex(path),
+        _ if uses_regex(ingress) => Pattern::nginx_regex(path),
         // The load balancers of AWS and Google take `/images/*`.
         (_, Some(prefix)) => Pattern::Prefix(prefix.trim_end_matches('.').to_owned()),
         ("Prefix", None) => Pattern::elements(path),

@@ -9,6 +9,7 @@ mod rule;
 use serde_json::Value;
 
 pub(crate) use filter::Filter;
+pub use ingress::uses_regex;
 pub(crate) use rule::Request;
 pub use rule::{Backend, BackendPort, Canary, RouteKind, Rule};
 

@@ -48,6 +48,7 @@ mod backend;
 mod edge;
 mod entrance;
 mod gateway;
+mod literal_path;
 mod logged_errors;
 mod route;
 mod target_port;

@@ -15,7 +15,7 @@ use squall_workload::listeners::{entry_points, ingress_class, shadows};
 use squall_workload::service_ports;
 
 use super::typo::similar_object;
-use super::{edge, entrance, gateway, logged_errors, reference, service, wait};
+use super::{edge, entrance, gateway, literal_path, logged_errors, reference, service, wait};
 use crate::finding::{Finding, Outlook};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
@@ -93,6 +93,7 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object, url: Option<&Url>, own: Op
     let mut hosts: BTreeSet<&str> = rules.iter().map(|rule| url.map_or(&*rule.host, |url| &url.host)).collect();
     hosts.extend(rules.is_empty().then_some(""));
     let mut problems = Vec::from_iter(entrance::blocker(snapshot, object, &hosts, &edge));
+    problems.extend(literal_path::find(snapshot, object, &route.classes, &rules));
     let (mut services, mut doubts, mut seen) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
     for (rule, backend) in rules.iter().flat_map(|rule| rule.backends.iter().map(move |backend| (rule, backend))) {
         // With the AWS Load Balancer Controller, this port name marks an action instead of a Service.

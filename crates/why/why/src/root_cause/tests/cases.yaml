@@ -775,6 +775,33 @@ cases:
   log: {nginx: '[error] connect() failed, server: old.shop.example, request: "GET / HTTP/1.1"'}
 - {name: access log of the controller, custom: *ingress, both: *serving, objects: [*front, *controller], log: {nginx: '"GET / HTTP/1.1" 503 19 [shop-front-80]'}}
 - {name: failed health check of a load balancer, custom: {kind: Ingress, metadata: {name: shop, annotations: {ingress.kubernetes.io/backends: '{"a": "HEALTHY", "b": "UNHEALTHY"}'}}, status: *published}}
+- name: wildcard that ingress-nginx takes literally
+  custom: &wildcard
+    kind: Ingress
+    metadata: {name: shop}
+    spec: &any-path
+      ingressClassName: nginx
+      rules: [{host: shop.example, http: {paths: [&star {path: /*, pathType: ImplementationSpecific, backend: &front-80 {service: {name: front, port: {number: 80}}}}]}}]
+    status: *published
+  url: https://shop.example/cart
+  both: *serving
+  objects: &behind-nginx [*front, &nginx-class {kind: IngressClass, metadata: {name: nginx}, spec: {controller: k8s.io/ingress-nginx}}]
+- name: regular expression without its annotation
+  custom: {kind: Ingress, metadata: {name: shop}, spec: {ingressClassName: nginx, rules: [{http: {paths: [{path: /api/(.+), backend: *front-80}]}}]}, status: *published}
+  both: *serving
+  objects: *behind-nginx
+- name: wildcard beside a plain path
+  custom: {kind: Ingress, metadata: {name: shop}, spec: {ingressClassName: nginx, rules: [{http: {paths: [*star, *to-front]}}]}, status: *published}
+  both: *serving
+  objects: *behind-nginx
+- name: wildcard on a host with regular expressions
+  custom: *wildcard
+  both: *serving
+  objects: [*front, *nginx-class, {kind: Ingress, metadata: {name: other, annotations: {nginx.ingress.kubernetes.io/use-regex: "true"}}, spec: *any-path}]
+- name: wildcard of another controller
+  custom: *wildcard
+  both: *serving
+  objects: [*front, {kind: IngressClass, metadata: {name: nginx}, spec: {controller: ingress.k8s.aws/alb}}]
 - name: wrong target port beside a working Service
   custom: {kind: Service, metadata: {name: inner}, spec: {selector: {app: web}, ports: [{port: 80}]}}
   both: *calling
