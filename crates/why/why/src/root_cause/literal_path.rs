@@ -20,10 +20,10 @@ pub fn find(snapshot: &Snapshot, route: &Object, classes: &[Value], rules: &[Rul
     if class["spec"]["controller"] != "k8s.io/ingress-nginx" || routes::uses_regex(&json) {
         return None;
     }
-    // A chart for several controllers may list both `/*` and `/`.
+    // A chart for several controllers may list `/*` beside `/` or a default backend.
     let all = routes::parse(&json, namespace);
-    let reachable: BTreeSet<_> = all.iter().filter(|rule| pattern(&json, rule).is_none()).map(destination).collect();
-    let unreachable = rules.iter().filter(|rule| !reachable.contains(&destination(rule)));
+    let reachable: BTreeSet<_> = all.iter().filter(|rule| pattern(&json, rule).is_none()).map(service).collect();
+    let unreachable = rules.iter().filter(|rule| !reachable.contains(&service(rule)));
     let mut patterns = unreachable.filter_map(|rule| Some((&rule.host, pattern(&json, rule)?))).peekable();
     patterns.peek()?;
     // The annotation of one Ingress applies to all paths of its hosts.
@@ -45,7 +45,6 @@ fn pattern<'a>(ingress: &'a Value, rule: &Rule) -> Option<&'a str> {
     entry["path"].as_str().filter(|path| path.contains(['*', '(']))
 }
 
-/// Returns the host and the Service of a rule.
-fn destination(rule: &Rule) -> (&str, Option<&str>) {
-    (&rule.host, rule.backends.first().map(|backend| backend.service.as_str()))
+fn service(rule: &Rule) -> Option<&str> {
+    rule.backends.first().map(|backend| backend.service.as_str())
 }

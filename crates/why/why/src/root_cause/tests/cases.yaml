@@ -794,6 +794,10 @@ cases:
   custom: {kind: Ingress, metadata: {name: shop}, spec: {ingressClassName: nginx, rules: [{http: {paths: [*star, *to-front]}}]}, status: *published}
   both: *serving
   objects: *behind-nginx
+- name: wildcard beside a default backend
+  custom: {kind: Ingress, metadata: {name: shop}, spec: {ingressClassName: nginx, defaultBackend: *front-80, rules: [{host: shop.example, http: {paths: [*star]}}]}, status: *published}
+  both: *serving
+  objects: *behind-nginx
 - name: wildcard on a host with regular expressions
   custom: *wildcard
   both: *serving
