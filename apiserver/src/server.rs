@@ -14,7 +14,7 @@ use squall_server::flags::{ApiserverFlags, TlsFlags};
 use squall_server::identity::{self, Caller};
 use squall_server::links::{LinkStream, can_clients_connect};
 use squall_server::tls::{self, ServerConfig};
-use squall_server::{Gateway, Work, accept_shared, direct, lean};
+use squall_server::{Gateway, Work, accept_shared, direct, lean, ports};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
@@ -147,7 +147,7 @@ fn bind_suite_listener(address: SocketAddr, certificates: &Path) -> anyhow::Resu
 }
 
 fn listen(address: SocketAddr) -> anyhow::Result<TcpListener> {
-    TcpListener::bind(address).with_context(|| format!("listening on {address}"))
+    ports::listen(address).with_context(|| format!("listening on {address}"))
 }
 
 fn read_key(path: &Path) -> anyhow::Result<Tokens> {

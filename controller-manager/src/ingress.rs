@@ -13,9 +13,8 @@ use serde_json::{Value, json};
 use squall_api::kinds::Meta;
 use squall_client::{Client, Reason, ResourceRef, WriteOptions};
 use squall_edge::{Changes, Edge, Inputs, configures_edge, is_entry_point, status};
-use squall_platform::net::{BACKLOG, TcpSocket};
-use squall_server::Timing;
-use squall_server::privileged_ports::{fallback, fallback_notice};
+use squall_platform::net::BACKLOG;
+use squall_server::{Timing, ports};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
@@ -103,13 +102,10 @@ impl IngressController {
     }
 
     fn listen(&self, changes: Arc<Changes>) -> io::Result<Edge> {
-        let socket = match (TcpSocket::bind_shared(self.address), fallback(self.address)) {
-            (Err(error), Some(substitute)) if error.kind() == io::ErrorKind::PermissionDenied => {
-                tracing::info!("{}", fallback_notice(self.address, substitute));
-                TcpSocket::bind_shared(substitute)
-            }
-            (socket, _) => socket,
-        };
+        let socket = ports::bind_shared(self.address)?;
+        if let Some(notice) = ports::notice(self.address, socket.local_addr()?) {
+            tracing::info!("{notice}");
+        }
         let caches = self.caches.clone();
         let inputs = Inputs {
             services: caches.services.clone(),
@@ -120,7 +116,7 @@ impl IngressController {
             changes,
             divisor: self.timing.divisor,
         };
-        Edge::with_inputs(socket?.listen(BACKLOG)?, inputs)
+        Edge::with_inputs(socket.listen(BACKLOG)?, inputs)
     }
 
     /// Writes each status that is out of date. Returns false if a write should be tried again.

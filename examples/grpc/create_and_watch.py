@@ -16,7 +16,9 @@ tls = grpc.ssl_channel_credentials(
     private_key=(creds / "client.key").read_bytes(),
     certificate_chain=(creds / "client.crt").read_bytes(),
 )
-objects = ObjectsStub(grpc.secure_channel((creds / "address").read_text(), tls))
+# The cluster is on this machine, but no_proxy rarely lists its address.
+no_proxy = [("grpc.enable_http_proxy", 0)]
+objects = ObjectsStub(grpc.secure_channel((creds / "address").read_text(), tls, no_proxy))
 deployments = api.Resource(group="apps", version="v1", plural="deployments", namespace="default")
 
 deployment = Deployment()

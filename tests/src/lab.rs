@@ -9,7 +9,7 @@ use squall_api::{Kind, Object, manifest};
 use squall_checkers::agreement;
 use squall_client::{Api, Client, Encoding, Manifest, ResourceRef, WAIT_TIMEOUT, WriteOptions, wait_for};
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, leaders, wait_until_ready};
-use squall_server::privileged_ports;
+use squall_server::ports;
 use tempfile::TempDir;
 
 use crate::binaries;
@@ -140,10 +140,7 @@ impl Lab {
                 service.status.load_balancer.ingress.first().ok_or_else(|| "no external address".to_owned())?;
             let address: SocketAddr = format!("{}:80", ingress.ip).parse().map_err(|error| format!("{error}"))?;
             // For an ordinary user, the service listens on a fallback port.
-            privileged_ports::connect(address)
-                .await
-                .and_then(|stream| stream.peer_addr())
-                .map_err(|error| error.to_string())
+            ports::connect(address).await.and_then(|stream| stream.peer_addr()).map_err(|error| error.to_string())
         });
         Ok(reachable.await?)
     }

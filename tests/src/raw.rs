@@ -59,7 +59,7 @@ impl RawClient {
 
     /// Opens a TCP connection without sending anything.
     pub async fn connect_tcp(&self) -> anyhow::Result<TcpStream> {
-        Ok(TcpStream::connect(&self.address).await?)
+        Ok(TcpStream::connect(squall_server::ports::locate(self.address.parse()?)).await?)
     }
 
     /// Opens a connection and completes the TLS handshake.

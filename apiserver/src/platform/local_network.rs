@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
-use squall_platform::net::TcpStream;
-use squall_server::{Gateway, grpc};
+use squall_server::{Gateway, grpc, ports};
 use tonic::codegen::http::Uri;
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error};
 
@@ -49,7 +48,7 @@ impl Network for LocalNetwork {
     fn probe(&self, address: String) -> BoxFuture<'static, io::Result<()>> {
         async move {
             let (host, port) = address.rsplit_once(':').ok_or(io::ErrorKind::InvalidInput)?;
-            TcpStream::connect_to_host(host, port.parse().map_err(io::Error::other)?).await.map(drop)
+            ports::connect_to_host(host, port.parse().map_err(io::Error::other)?).await.map(drop)
         }
         .boxed()
     }

@@ -9,6 +9,7 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use squall_platform::is_simulated;
 use squall_platform::net::TcpStream;
 use squall_server::identity::Caller;
+use squall_server::ports;
 use squall_server::{direct, grpc};
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error as TransportError, Uri};
 use tower::Service as _;
@@ -185,7 +186,8 @@ fn with_port(address: Uri, port: u16) -> Result<Uri, http::Error> {
 type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 async fn connect(address: Uri) -> Result<TcpStream, BoxError> {
-    if is_simulated() {
+    let is_local = address.host().and_then(|host| host.parse().ok()).is_some_and(ports::is_cluster_address);
+    if is_local || is_simulated() {
         return Ok(grpc::connect_tcp(address).await?);
     }
     // If a name has several addresses, this connector tries them concurrently.

@@ -7,6 +7,7 @@
 //! - `127.C.47.1`: the link proxy's gateway to the nodes, if the cluster has links (proxied connections that faults can
 //!   break).
 //! - `127.C.48.0/24`: the API servers. Any running API server also responds at the shared address `127.C.48.254`.
+//!   Every member holds `127.C.48.253`, and a launcher holds `127.C.48.0` while it creates the cluster.
 //! - `127.C.64.0/24` and up: one /24 per node and its pods.
 //!
 //! If the nodes do not fit there, they get addresses in the upper half of the loopback range instead. Only every
@@ -16,9 +17,10 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
+use squall_server::ports;
 
-/// The port of every apiserver.
-pub const PORT: u16 = 6443;
+/// The port of every apiserver. [`ports`] maps it to a substitute if another program has it.
+pub const PORT: u16 = ports::API_PORT;
 /// The last byte of the address that all API servers share. The address of an individual API server never ends in this
 /// byte.
 const SHARED_LAST_BYTE: u8 = 254;
@@ -80,6 +82,16 @@ impl Network {
     /// connection. Connections through the link proxy use other ports.
     pub fn any_apiserver(self, port: u16) -> SocketAddr {
         (Ipv4Addr::new(127, self.0, 48, SHARED_LAST_BYTE), port).into()
+    }
+
+    /// Returns the address that every member holds.
+    pub fn anchor(self) -> Option<SocketAddr> {
+        ports::anchor(self.apiserver_ip(0).into())
+    }
+
+    /// Returns the address that a launcher holds while it creates a cluster.
+    pub fn claim_address(self) -> SocketAddr {
+        (Ipv4Addr::new(127, self.0, 48, 0), PORT).into()
     }
 
     /// Returns the address of the link proxy's gateway to the nodes. `port` identifies the member that connects.

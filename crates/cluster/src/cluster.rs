@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use squall_client::Client;
-use squall_server::privileged_ports::is_forbidden;
+use squall_server::ports::{self, COMMON_PORTS, Obstacle};
 
 use crate::backend::{self, Backend};
 use crate::certificates::{enable_shared_address, update_kubeconfig};
@@ -15,7 +15,7 @@ use crate::cluster_dir::{ClusterDir, FOREGROUND, LINK_FAULTS};
 use crate::creation::{create, create_simulated, prepare, remove_files};
 use crate::files::{last_line, remove_if_present};
 use crate::lock::LOCK;
-use crate::member::{MULTI_NODE, MemberName};
+use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
@@ -123,7 +123,21 @@ impl Cluster {
     /// them.
     #[must_use]
     pub fn carries_low_ports(&self) -> bool {
-        is_forbidden(self.dir.network().gateway(80))
+        Obstacle::of(80) == Some(Obstacle::Privileged)
+    }
+
+    /// Returns the common ports that other programs have, each with the port that this cluster uses in its place.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn substitute_ports(&self) -> Vec<(u16, u16)> {
+        let taken = COMMON_PORTS.into_iter().filter(|port| Obstacle::of(*port) == Some(Obstacle::Taken));
+        taken.map(|port| (port, ports::locate(self.dir.network().any_apiserver(port)).port())).collect()
+    }
+
+    /// Returns the URL in the kubeconfig, at which other programs reach any running apiserver.
+    #[must_use]
+    pub fn server(&self) -> String {
+        self.dir.server()
     }
 
     /// Returns the members, in the order in which they are started.
@@ -202,9 +216,15 @@ impl Cluster {
     /// Starts a member.
     pub fn start(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        self.backend.reserve_network(&self.dir)?;
+        self.prepare_start(member)?;
         self.backend.stop_strays(&self.dir)?;
         self.start_member(member)
+    }
+
+    /// If no member was running, the network or the port of the apiservers may have been taken meanwhile.
+    fn prepare_start(&self, member: MemberName) -> anyhow::Result<()> {
+        self.backend.reserve_network(&self.dir)?;
+        if member.role == Role::Apiserver { update_kubeconfig(&self.dir) } else { Ok(()) }
     }
 
     /// Starts a member that must not be running. The caller must hold the lock.
@@ -241,7 +261,7 @@ impl Cluster {
     /// at once, and [`Cluster::state`] shows a new PID when the old process has exited.
     pub fn restart(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.dir.lock()?;
-        self.backend.reserve_network(&self.dir)?;
+        self.prepare_start(member)?;
         match self.state(member).0 {
             ProcessState::Stopped => self.backend.start(&self.dir, member),
             ProcessState::Running | ProcessState::Paused => self.backend.restart(&self.dir, member),

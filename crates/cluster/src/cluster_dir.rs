@@ -1,11 +1,13 @@
 //! The directory of a cluster: its description, its files and the names of its members (the cluster's processes). This
 //! module does not start or signal any process.
 
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use squall_client::{ClusterEntry, Kubeconfig};
 use squall_server::flags::Founder;
+use squall_server::ports;
 
 use crate::addresses::{Network, PORT};
 use crate::description::{DESCRIPTION, Description};
@@ -172,13 +174,16 @@ impl ClusterDir {
 
     /// Returns the URL of the shared address, at which any running API server responds, or `None` if the cluster has no
     /// such address. `port` is [`PORT`] for a direct connection. Connections through the link proxy use other ports.
+    /// The URL is for other programs, so it has the port that is really bound.
     pub fn shared_url(&self, port: u16) -> Option<String> {
-        self.description.shared_address.then(|| format!("https://{}", self.network().any_apiserver(port)))
+        self.description.shared_address.then(|| public_url(self.network().any_apiserver(port)))
     }
 
     /// Returns the URL for clients that can be configured with only one server.
     pub fn server(&self) -> String {
-        self.shared_url(PORT).or_else(|| self.apiserver_urls().into_iter().next()).unwrap_or_default()
+        let first =
+            || Some(public_url((self.network().apiserver_ip(*self.description.apiservers.first()?), PORT).into()));
+        self.shared_url(PORT).or_else(first).unwrap_or_default()
     }
 
     /// Returns the initial members of the Raft group.
@@ -207,6 +212,10 @@ impl ClusterDir {
     pub fn pki(&self) -> PathBuf {
         self.path.join("pki")
     }
+}
+
+fn public_url(address: SocketAddr) -> String {
+    format!("https://{}", ports::locate(address))
 }
 
 /// Returns the Raft ID of the apiserver with this number; IDs start at 1.

@@ -41,7 +41,8 @@ pub fn command(
     lifetime: Lifetime,
 ) -> anyhow::Result<Command> {
     let (program, args) = command_line(dir, member)?;
-    let process = ProcessFlags { end_with_stdin: lifetime == Lifetime::Attached, ..ProcessFlags::default() };
+    let end_with_stdin = lifetime == Lifetime::Attached;
+    let process = ProcessFlags { end_with_stdin, hold: dir.network().anchor(), ..ProcessFlags::default() };
     let mut command = programs.command(program)?;
     command.current_dir(dir.path()).args(args).args(process.to_args());
     // The service name in OpenTelemetry traces.

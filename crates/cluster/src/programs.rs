@@ -19,6 +19,8 @@ const SIMULATOR: &str = "simulator";
 
 /// Set if the current binary is the multi-call binary.
 static IS_MULTI_CALL: OnceLock<()> = OnceLock::new();
+/// The directory of the binaries, if it is not near the current binary.
+static DIRECTORY: OnceLock<PathBuf> = OnceLock::new();
 
 /// The location of the members' binaries.
 #[derive(Debug, Clone)]
@@ -35,12 +37,21 @@ impl Programs {
         IS_MULTI_CALL.get_or_init(|| ());
     }
 
+    /// Declares the directory of the binaries, for a test that runs those of another build.
+    #[doc(hidden)]
+    pub fn are_in(dir: &Path) {
+        DIRECTORY.get_or_init(|| dir.to_owned());
+    }
+
     /// Finds the binaries: the current multi-call binary, or the separate ones in the current binary's directory or its
     /// parent.
     ///
     /// # Errors
     /// Fails if the binaries are missing.
     pub fn find() -> anyhow::Result<Self> {
+        if let Some(dir) = DIRECTORY.get() {
+            return Ok(Self::Folder(dir.clone()));
+        }
         let current = std::env::current_exe().context("finding the current binary")?;
         if IS_MULTI_CALL.get().is_some() {
             return Ok(Self::One(current));

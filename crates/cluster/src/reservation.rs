@@ -4,7 +4,7 @@
 //! A stopped cluster keeps its network, because its services and pods have addresses there. To record this, each
 //! network has a file that names the directory of its cluster. These files are in the user's own temporary directory.
 //! Clusters of other users, or with another temporary directory, are therefore only noticed while they are being
-//! created and while they listen.
+//! created, and while one of their members lives.
 //!
 //! There are two locks, which are taken by launchers (the processes that create or start clusters). A launcher briefly
 //! holds the lock of the whole [`Registry`] while it inspects or changes any file. It holds the lock of a network's
@@ -16,23 +16,28 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
-use std::net::{SocketAddr, UdpSocket};
+use std::net::SocketAddr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use rustix::fs::{FlockOperation, flock};
 use squall_collections::Order;
+use squall_server::ports::{self, Obstacle};
 use tokio::net::TcpSocket;
 
-use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network};
+use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network, PORT};
 use crate::description::Description;
+use crate::discovery::working_in;
 use crate::guard::{open_lock, user_temp_dir};
 use crate::lock::DirLock;
+use crate::process::poll_sleep;
 use crate::programs::own_name;
 
 /// The maximum length of the path in a network's file, in bytes.
 const MAX_PATH_BYTES: u64 = 4096;
+/// How often to look again at a network that an exiting member may still hold.
+const RELEASE_POLLS: usize = 100;
 
 /// The files that record which cluster has which network. Other launchers wait while this value exists.
 #[derive(Debug)]
@@ -48,7 +53,7 @@ pub struct Registry {
 pub struct Reservation {
     pub network: Network,
     _locked: NetworkFile,
-    _claim: Option<UdpSocket>,
+    _claim: Option<TcpSocket>,
 }
 
 /// The open file of one network. Dropping it releases its lock.
@@ -72,6 +77,7 @@ impl Registry {
     /// Reserves an unused network for the cluster in the directory `owner`. If there is none, takes the network of a
     /// stopped cluster.
     pub fn reserve_unused(self, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
+        check_api_port()?;
         let mut networks: Vec<Network> = Network::all().collect();
         fastrand::shuffle(&mut networks);
         // Only a few networks (the wide ones) have enough addresses for very many nodes, so take those last.
@@ -95,6 +101,7 @@ impl Registry {
     /// Reserves this network for the cluster in `owner`, unless another cluster is using it.
     pub fn reserve(self, network: Network, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         ensure!(nodes <= MAX_NODES || network.is_wide(), "{network} has addresses for {MAX_NODES} nodes, not {nodes}");
+        check_api_port()?;
         let file = self.open(network)?;
         ensure!(file.try_lock()? && network.is_unused(), "the addresses {network} are in use by another cluster");
         // The claim is optional here, because a forked child may briefly keep that of an earlier reservation.
@@ -138,7 +145,7 @@ impl NetworkFile {
     }
 
     /// Turns a locked file into a reservation.
-    fn into_reservation(self, owner: &Path, claim: Option<UdpSocket>) -> anyhow::Result<Reservation> {
+    fn into_reservation(self, owner: &Path, claim: Option<TcpSocket>) -> anyhow::Result<Reservation> {
         self.set_owner(owner)?;
         Ok(Reservation { network: self.network, _locked: self, _claim: claim })
     }
@@ -176,16 +183,45 @@ impl Drop for NetworkFile {
 }
 
 impl Network {
-    /// Binds a UDP socket in the network, unless another launcher has done so. Unlike the lock of a file, the socket is
+    /// Binds a socket in the network, unless another launcher has done so. Unlike the lock of a file, the socket is
     /// visible to launchers with another registry.
-    fn claim(self) -> Option<UdpSocket> {
-        UdpSocket::bind(self.apiserver(0)).ok()
+    fn claim(self) -> Option<TcpSocket> {
+        let socket = TcpSocket::new_v4().ok()?;
+        socket.bind(ports::choose(self.claim_address())).ok().map(|()| socket)
     }
 
-    /// Returns whether no API server address of the network has a listener.
-    fn is_unused(self) -> bool {
-        (0..MAX_EVER_APISERVERS).all(|index| self.apiserver(index).parse().is_ok_and(|address| probe(address).is_ok()))
+    /// Returns whether a member of some cluster lives in the network.
+    fn is_held(self) -> bool {
+        self.anchor().and_then(ports::bound).is_some()
     }
+
+    /// Returns whether no cluster runs in the network. The members of an earlier release hold nothing, so this also looks
+    /// for the listeners of apiservers.
+    fn is_unused(self) -> bool {
+        let port = ports::choose(self.any_apiserver(PORT)).port();
+        !self.is_held() && (0..MAX_EVER_APISERVERS).all(|index| probe((self.apiserver_ip(index), port).into()).is_ok())
+    }
+}
+
+/// Checks that the members that hold a network, if any, are those of the cluster in `dir`.
+pub fn check_not_held_by_others(network: Network, dir: &Path) -> anyhow::Result<()> {
+    for _ in 0..RELEASE_POLLS {
+        if !network.is_held() || !working_in(dir).is_empty() {
+            return Ok(());
+        }
+        poll_sleep();
+    }
+    bail!("the addresses {network} are in use by another cluster; stop that cluster first")
+}
+
+/// Checks that other programs have left a port for the apiservers.
+fn check_api_port() -> anyhow::Result<()> {
+    let all: Vec<u16> = ports::candidates(Network::BY_HAND.any_apiserver(PORT)).map(|at| at.port()).collect();
+    ensure!(
+        all.iter().any(|port| Obstacle::of(*port).is_none()),
+        "the apiservers need one of the ports {all:?}, but other programs listen on all of them; stop one of those programs"
+    );
+    Ok(())
 }
 
 /// Binds a socket, which fails if something listens at the address. The socket itself does not listen. It therefore
@@ -205,7 +241,6 @@ mod tests {
 
     use super::*;
     use crate::options::Options;
-    use crate::process::poll_sleep;
 
     /// A temporary directory with a private registry.
     struct Machine(tempfile::TempDir);

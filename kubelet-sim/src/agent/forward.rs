@@ -8,7 +8,7 @@ use squall_platform::task;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::forward_input::Input;
-use squall_server::privileged_ports;
+use squall_server::ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -27,7 +27,7 @@ pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Re
     let ip: IpAddr = container.pod_ip.parse().map_err(|_| Status::internal("the pod has no address"))?;
     let number = u16::try_from(port.port).map_err(|_| Status::invalid_argument("the port must be at most 65535"))?;
     let address = SocketAddr::new(ip, number);
-    match privileged_ports::connect(address).await {
+    match ports::connect(address).await {
         Ok(stream) => Ok((address, stream)),
         Err(error) => Err(Status::unavailable(format!(
             "failed to connect to localhost:{number} inside the pod: dial tcp {address}: {error}"

@@ -16,7 +16,7 @@ use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::links::LinkStream;
 use squall_server::transport;
-use squall_server::{Timing, privileged_ports};
+use squall_server::{Timing, ports};
 use tonic::Status;
 
 use super::http_get::Get;
@@ -35,6 +35,8 @@ pub struct Target {
     pub container: Container,
     pub id: String,
     pub pod_ip: String,
+    /// The address that stands for the node's `localhost`, which a pod with `hostNetwork` shares.
+    pub localhost: String,
     pub runtime: Runtime,
     pub timing: Timing,
     /// Whether the container runs a real program. Only real programs are probed with TLS and gRPC.
@@ -85,7 +87,7 @@ impl Target {
     /// Runs a TCP probe.
     pub async fn connect(&self, action: &TcpSocketAction) -> Result<(), HandlerError> {
         let address = self.address(&action.host, &action.port)?;
-        let connected = LinkStream::to_pod(None, address, privileged_ports::connect).await;
+        let connected = LinkStream::to_pod(None, address, ports::connect).await;
         connected.map(drop).map_err(|error| HandlerError::Failed(format!("dial tcp {address}: {error}")))
     }
 
@@ -164,8 +166,7 @@ impl Target {
     }
 
     fn address(&self, host: &str, port: &IntOrString) -> Result<SocketAddr, HandlerError> {
-        let host = if host.is_empty() { &self.pod_ip } else { host };
-        let ip: IpAddr = host.parse().map_err(|_| HandlerError::Error(format!("{host:?} is not an address")))?;
+        let ip = resolve_host(host, &self.pod_ip, &self.localhost)?;
         let ports = &self.container.ports;
         let named = |name: &str| ports.iter().find(|port| port.name == name).map(|port| port.container_port);
         let number = port.as_int().or_else(|| port.as_str().and_then(named));
@@ -174,10 +175,32 @@ impl Target {
     }
 }
 
+/// Returns the cluster address for the `host` of a probe or hook. The node's `localhost` is not that of this machine, and
+/// no request leaves the cluster.
+fn resolve_host(host: &str, pod_ip: &str, localhost: &str) -> Result<IpAddr, HandlerError> {
+    let parse = |text: &str| text.parse().map_err(|_| HandlerError::Error(format!("{text:?} is not an address")));
+    let ip: IpAddr = match host {
+        "" => return parse(pod_ip),
+        "localhost" => return parse(localhost),
+        _ => parse(host)?,
+    };
+    let is_in_pod_network = match (ip, parse(pod_ip)?) {
+        (IpAddr::V4(ip), IpAddr::V4(pod)) => ip.octets()[..2] == pod.octets()[..2],
+        _ => false,
+    };
+    if is_in_pod_network || ports::is_cluster_address(ip) {
+        Ok(ip)
+    } else if ip.is_loopback() || ip.is_unspecified() {
+        parse(localhost)
+    } else {
+        Err(HandlerError::Failed(format!("dial tcp {ip}: the address is outside the cluster")))
+    }
+}
+
 /// Calls `grpc.health.v1.Health/Check`. Each message has only field 1, so the request is encoded as a plain string (the
 /// service name) and the response is decoded as a plain integer (the status).
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
-    let stream = transport::boxed(LinkStream::to_pod(None, address, privileged_ports::connect).await?);
+    let stream = transport::boxed(LinkStream::to_pod(None, address, ports::connect).await?);
     let (mut sender, connection) = transport::http2_client(stream).await?;
     let message = service.to_owned().encode_to_vec();
     let body = [&[0][..], &u32::try_from(message.len())?.to_be_bytes(), &message].concat();
@@ -207,4 +230,29 @@ pub async fn with_timeout(
     tokio::time::timeout(limit, attempt)
         .await
         .unwrap_or_else(|_| Err(HandlerError::Failed("context deadline exceeded".to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn probes_stay_in_the_cluster() {
+        let (pod, node) = ("127.70.64.2", "127.70.64.1");
+        for (host, expected) in [
+            ("", Some(pod)),
+            ("127.70.65.9", Some("127.70.65.9")),
+            ("localhost", Some(node)),
+            ("127.0.0.1", Some(node)),
+            ("127.0.1.1", Some(node)),
+            ("0.0.0.0", Some(node)),
+            ("::1", Some(node)),
+            ("::ffff:127.0.0.1", None),
+            ("192.0.2.1", None),
+            ("example.com", None),
+        ] {
+            let resolved = resolve_host(host, pod, node).ok().map(|ip| ip.to_string());
+            assert_eq!(resolved.as_deref(), expected, "{host}");
+        }
+    }
 }

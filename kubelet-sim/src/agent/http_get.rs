@@ -11,7 +11,7 @@ use hyper::{Request, Response};
 use squall_api::core::v1::HttpHeader;
 use squall_server::links::LinkStream;
 use squall_server::transport;
-use squall_server::{privileged_ports, tls};
+use squall_server::{ports, tls};
 use url::{Position, Url};
 
 /// The number of redirects after which Go's HTTP client gives up.
@@ -68,7 +68,7 @@ impl Get {
 
     async fn send(&self) -> anyhow::Result<Response<()>> {
         let address = self.address;
-        let stream = LinkStream::to_pod(None, address, privileged_ports::connect)
+        let stream = LinkStream::to_pod(None, address, ports::connect)
             .await
             .map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
         if self.uses_tls {

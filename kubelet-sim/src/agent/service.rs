@@ -8,16 +8,15 @@ use anyhow::Context;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{Stream, StreamExt};
 use squall_collections::Order;
-use squall_platform::net::TcpListener;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input as RuntimeInput;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::exec_input::Input;
 use squall_proto::squall::node::v1::forward_input::Input as Forwarded;
 use squall_proto::squall::node::v1::kubelet_server::{Kubelet, KubeletServer};
-use squall_server::grpc;
 use squall_server::identity::{self, Caller};
 use squall_server::tls::ServerConfig;
+use squall_server::{grpc, ports};
 use tokio::sync::watch;
 use tonic::service::Routes;
 use tonic::service::interceptor::InterceptedService;
@@ -67,7 +66,7 @@ pub async fn serve(
 ) -> anyhow::Result<()> {
     let (_alive, kubelet) = watch::channel(());
     let service = KubeletService { context, bound_pods, kubelet };
-    let listener = TcpListener::bind(address).with_context(|| format!("listening on {address}"))?;
+    let listener = ports::listen(address).with_context(|| format!("listening on {address}"))?;
     let incoming = Box::pin(identity::incoming(identity::accepted(listener), tls));
     let service = InterceptedService::new(KubeletServer::new(service), apiservers_only);
     grpc::serve_tls(incoming, Routes::new(service)).await;

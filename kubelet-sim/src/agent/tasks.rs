@@ -36,6 +36,7 @@ pub struct ContainerTask {
     /// The object that the container's events refer to.
     pub object: ObjectId,
     pub pod_ip: String,
+    pub has_host_network: bool,
     /// Whether the container runs a real program or image.
     pub is_process: bool,
 }
@@ -254,6 +255,7 @@ impl ContainerTask {
             container: self.container.clone(),
             id: id.to_owned(),
             pod_ip: self.pod_ip.clone(),
+            localhost: if self.has_host_network { self.pod_ip.clone() } else { self.context.host_ip.to_string() },
             runtime: self.context.runtime.clone(),
             timing: self.context.timing,
             is_process: self.is_process,

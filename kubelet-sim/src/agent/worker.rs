@@ -365,6 +365,7 @@ impl Worker {
             container: self.container(index)?.clone(),
             object: container_reference(&self.pod, index),
             pod_ip: self.address.clone().unwrap_or_default(),
+            has_host_network: self.pod.spec.host_network,
             is_process: ImageKind::of(&self.views.all().get(index)?.image_id) != ImageKind::Simulated,
         })
     }

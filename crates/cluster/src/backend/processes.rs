@@ -14,7 +14,7 @@ use crate::member::{LINKS, MemberName};
 use crate::multi_node;
 use crate::process::{Lifetime, ProcessId, ProcessState};
 use crate::programs::empty_stdin;
-use crate::reservation::{Registry, Reservation};
+use crate::reservation::{Registry, Reservation, check_not_held_by_others};
 use crate::signals::Signals;
 use crate::usage::Usage;
 
@@ -63,7 +63,10 @@ impl Backend for Processes {
     }
 
     fn reserve_network(&self, dir: &ClusterDir) -> anyhow::Result<()> {
-        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(dir.network(), dir.path()) }
+        if self.reservation.is_none() {
+            Registry::lock()?.renew(dir.network(), dir.path())?;
+        }
+        check_not_held_by_others(dir.network(), dir.path())
     }
 
     fn start(&mut self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {

@@ -70,7 +70,7 @@ async fn relay(mut inbound: TcpStream, target: SocketAddr, lanes: &Lanes) -> io:
 
 async fn connect(target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Result<TcpStream> {
     forward.wait_until_open(&forward.waiting, 1).await;
-    let outbound = squall_server::privileged_ports::connect(target).await?;
+    let outbound = squall_server::ports::connect(target).await?;
     // The handshake also needs the reverse direction.
     back.wait_until_open(&back.waiting, 1).await;
     Ok(outbound)

@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
-use squall_platform::net::{TcpListener, TcpStream};
+use squall_platform::net::TcpStream;
 use squall_platform::task;
-use squall_server::direct;
 use squall_server::faults::{Fault, InForce, Receipt, Target, What};
 use squall_server::links::{Lanes, LinkTable, receipt};
+use squall_server::{direct, ports};
 
 use super::direction::{Direction, End, check_ends};
 
@@ -121,7 +121,7 @@ pub(super) fn accept_loop<F>(
 where
     F: Future<Output = io::Result<()>> + Send + 'static,
 {
-    let listener = TcpListener::bind(listen_address).with_context(|| format!("listening on {listen_address}"))?;
+    let listener = ports::listen(listen_address).with_context(|| format!("listening on {listen_address}"))?;
     task::spawn(async move {
         loop {
             let Ok((stream, _)) = listener.accept().await else {
@@ -142,7 +142,7 @@ pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, lanes: &Lanes)
     let Lanes { forward, back } = lanes;
     let relaying = async {
         forward.wait_until_open(&forward.waiting, 1).await;
-        let outbound = TcpStream::connect(target).await?;
+        let outbound = ports::connect(target).await?;
         outbound.set_nodelay(true)?;
         inbound.set_nodelay(true)?;
         let (near_read, near_write) = inbound.into_split();
@@ -159,6 +159,7 @@ pub(super) async fn relay(inbound: TcpStream, target: SocketAddr, lanes: &Lanes)
 
 #[cfg(test)]
 mod tests {
+    use squall_platform::net::TcpListener;
     use squall_server::faults::{LinkFault, Passage};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

@@ -11,7 +11,7 @@ use squall_platform::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::links::LinkStream;
-use crate::privileged_ports;
+use crate::ports;
 
 /// The byte that the gateway sends when it is connected to the target.
 const CONNECTED: u8 = 1;
@@ -35,9 +35,9 @@ impl Gateway {
     /// If nothing listens at the target. The gateway signals this by closing the connection.
     pub async fn dial(self, target: SocketAddr) -> io::Result<LinkStream> {
         let (Some(gateway), SocketAddr::V4(target)) = (self.address, target) else {
-            return privileged_ports::connect_with(target, LinkStream::connect).await;
+            return LinkStream::connect(target).await;
         };
-        let mut stream = TcpStream::connect(gateway).await?;
+        let mut stream = ports::connect(gateway).await?;
         stream.set_nodelay(true)?;
         stream.write_all(&encode(target)).await?;
         match stream.read_u8().await? {

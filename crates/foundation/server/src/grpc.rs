@@ -60,7 +60,8 @@ fn boxed_channel(endpoint: Endpoint, connect: Connector) -> Channel {
 /// # Errors
 /// If the host cannot be resolved, or does not accept the connection.
 pub async fn connect_tcp(uri: Uri) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect_to_host(uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(443)).await?;
+    let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16().unwrap_or(443));
+    let stream = crate::ports::connect_to_host(host, port).await?;
     stream.set_nodelay(true)?;
     Ok(stream)
 }

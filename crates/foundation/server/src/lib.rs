@@ -17,7 +17,7 @@ pub mod lean;
 pub mod links;
 mod listener;
 mod panics;
-pub mod privileged_ports;
+pub mod ports;
 mod process;
 mod shared_listener;
 mod simulation;

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::flags::ProcessFlags;
-use crate::panics;
+use crate::{panics, ports};
 use anyhow::Context;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -51,6 +51,10 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
             traces.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
             ignore_sigxfsz()?;
             raise_soft_file_limit()?;
+            let _held = match flags.hold {
+                Some(anchor) => Some(ports::hold(anchor).await.with_context(|| format!("holding {anchor}"))?),
+                None => None,
+            };
             #[cfg(target_os = "linux")]
             drop(squall_platform::task::spawn(crate::huge_pages::enable_when_large()));
             let stopping = CancellationToken::new();

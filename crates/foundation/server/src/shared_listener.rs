@@ -29,6 +29,7 @@ use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
 use crate::listener::listen;
+use crate::ports;
 
 /// The delay between attempts to get the socket, and after a failed accept.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -93,7 +94,7 @@ impl SharedListener {
 
     /// Opens the sockets. Fails if a running process already has them.
     fn open(address: SocketAddr, handover: &Path) -> io::Result<Self> {
-        let listener = listen(address)?;
+        let listener = listen(ports::choose(address))?;
         // The bind succeeded, so any file at the handover path was left by a process that has exited.
         match std::fs::remove_file(handover) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),

@@ -76,7 +76,9 @@ impl RestConnection {
             .ca_certificate(Certificate::from_pem(&entry.ca))
             .identity(Identity::from_pem(&entry.certificate, &entry.key))
             .domain_name(name.unwrap_or_default());
-        let connect: Connect = Arc::new(move |endpoint| Ok(endpoint.tls_config(tls.clone())?.connect_lazy()));
+        let connect: Connect = Arc::new(move |endpoint| {
+            Ok(squall_server::grpc::channel(endpoint.tls_config(tls.clone())?, squall_server::grpc::connect_tcp))
+        });
         Ok(Client::connect(&entry.endpoints, connect)?)
     }
 }

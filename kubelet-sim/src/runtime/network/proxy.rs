@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use squall_collections::Order;
-use squall_platform::net::{TcpListener, TcpSocket, TcpStream};
+use squall_platform::net::{TcpListener, TcpStream};
 use squall_platform::task::{self, AbortHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
-use squall_server::privileged_ports::{fallback, fallback_notice};
+use squall_server::ports;
 use tokio::time::Instant;
 
 use super::backends::{rank, socket_address};
@@ -105,7 +105,7 @@ impl Proxy {
             let mut report_unbound = |reason| unbound.push(cri::Unbound { name: name.to_owned(), reason });
             match self.frontends.get(&address) {
                 Some(frontend) => frontend.backends.store(Arc::new(table)),
-                None => match listen_or_substitute(address) {
+                None => match listen(address) {
                     Ok((listener, problem)) => {
                         problem.into_iter().for_each(&mut report_unbound);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
@@ -121,21 +121,12 @@ impl Proxy {
     }
 }
 
-/// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service.
-fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
-    TcpSocket::bind_shared(address)?.listen(BACKLOG)
-}
-
-/// Listens on an address. If this user may not bind the port, listens on an unprivileged substitute port instead and
-/// also returns a warning.
-fn listen_or_substitute(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
-    match (listen(address), fallback(address)) {
-        (Ok(listener), _) => Ok((listener, None)),
-        (Err(error), Some(substitute)) if error.kind() == std::io::ErrorKind::PermissionDenied => {
-            Ok((listen(substitute)?, Some(fallback_notice(address, substitute))))
-        }
-        (Err(error), _) => Err(error),
-    }
+/// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service. Also returns a warning if
+/// the listener has a substitute port.
+fn listen(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
+    let listener = ports::bind_shared(address)?.listen(BACKLOG)?;
+    let notice = ports::notice(address, listener.local_addr()?);
+    Ok((listener, notice))
 }
 
 async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {

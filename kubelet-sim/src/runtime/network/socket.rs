@@ -4,17 +4,13 @@ use std::io;
 use std::net::SocketAddr;
 
 use squall_platform::net::TcpSocket;
-use squall_server::privileged_ports::fallback;
+use squall_server::ports;
 
-/// Binds a socket to `address`. If the port is in use or privileged, binds a substitute port instead.
+/// Binds the socket that serves `address`. If another container of the pod has it, binds any free port instead, because
+/// a simulated container may listen where the real one would not.
 pub fn bind_socket(address: SocketAddr) -> io::Result<TcpSocket> {
-    match (TcpSocket::bind(address), fallback(address)) {
-        (Err(error), Some(substitute)) if error.kind() == io::ErrorKind::PermissionDenied => {
-            TcpSocket::bind(substitute)
-        }
-        (Err(error), _) if error.kind() == io::ErrorKind::AddrInUse => {
-            TcpSocket::bind(SocketAddr::new(address.ip(), 0))
-        }
-        (result, _) => result,
+    match ports::bind(address) {
+        Err(error) if error.kind() == io::ErrorKind::AddrInUse => TcpSocket::bind(SocketAddr::new(address.ip(), 0)),
+        result => result,
     }
 }

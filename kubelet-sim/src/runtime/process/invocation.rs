@@ -11,7 +11,7 @@ use squall_collections::CollectMap;
 use squall_proto::squall::cri::v1 as cri;
 use squall_sandbox::AvailableIds;
 use squall_sandbox::wire::{Identity, UserMapping};
-use squall_server::privileged_ports::{fallback, is_forbidden};
+use squall_server::ports;
 use squall_sim_shell::network::PodNetwork;
 use squall_sim_shell::volumes::bundle::Bundle;
 
@@ -162,7 +162,7 @@ pub fn default_variables(
     let has_namespaces = *confinement == Confinement::Namespaces;
     let declared = spec.request.ports.first().and_then(|port| u16::try_from(*port).ok());
     let address = SocketAddr::new(spec.network.pod().address, declared.unwrap_or(Image::DEFAULT_PORT));
-    let port = fallback(address).filter(|_| !has_namespaces && is_forbidden(address)).unwrap_or(address).port();
+    let port = if has_namespaces { address.port() } else { ports::choose(address).port() };
     let path = std::env::var("PATH").ok().filter(|_| *confinement == Confinement::Unconfined);
     let all = [("PATH", path.unwrap_or_else(|| SEARCH_PATH.to_owned())), ("HOSTNAME", settings.host_name.clone())];
     // A real image gets only what Kubernetes would give it.

@@ -16,6 +16,7 @@ mod terminal;
 #[cfg(test)]
 mod tests;
 
+use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
@@ -26,7 +27,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
-use squall_server::privileged_ports::{fallback, fallback_notice};
+use squall_server::ports;
 use squall_sim_shell::environment::{Environment, PredefinedCommands};
 use squall_sim_shell::files::{Files, ImageContents};
 use squall_sim_shell::hosted::{self, HostedProgram, Launch};
@@ -43,7 +44,6 @@ use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
 use crate::catalog::{Image, ProgramKind};
-use crate::runtime::network::bind_socket;
 use command::{Command, follow};
 use program::{Program, ReadFile, Selection};
 use site::Site;
@@ -220,21 +220,19 @@ fn warnings(
     ignored
         .into_iter()
         .chain(hooks)
-        .chain(port_warnings(ip, ports, "another one carries it, which the container's log names"))
+        .chain(port_warnings(ip, ports, "this container listens on another one, which its log names"))
         .collect()
 }
 
-/// Returns a warning for each port that the container cannot bind as declared, because the port is privileged or in
-/// use. `if_taken` describes the consequence of a port that is in use.
-pub fn port_warnings(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
-    ports.iter().filter_map(move |port| {
+/// Returns a warning for each port that the container cannot bind as declared. `if_taken` describes the consequence of
+/// a port that something else has bound at the pod's address.
+pub fn port_warnings(ip: IpAddr, declared: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
+    declared.iter().filter_map(move |port| {
         let address = SocketAddr::new(ip, *port);
         // The socket never listens, so the port is free again immediately.
-        let bound = bind_socket(address).and_then(|socket| socket.local_addr()).ok()?;
-        match fallback(address) {
-            _ if bound == address => None,
-            Some(substitute) if bound == substitute => Some(fallback_notice(address, substitute)),
-            _ => Some(format!("Port {port} is taken: {if_taken}")),
+        match ports::bind(address).and_then(|socket| socket.local_addr()) {
+            Ok(bound) => ports::notice(address, bound),
+            Err(error) => (error.kind() == ErrorKind::AddrInUse).then(|| format!("Port {port} is taken: {if_taken}")),
         }
     })
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use hyper::client::conn::{http1, http2};
 use squall_platform::task::{self, Executor};
 use squall_server::links::LinkStream;
-use squall_server::{privileged_ports, transport};
+use squall_server::{ports, transport};
 
 use crate::headers::Failure;
 use crate::upstream::{Connection, Protocol, Upstream};
@@ -19,8 +19,7 @@ pub async fn tcp(upstream: &Upstream, pod: SocketAddr) -> Result<LinkStream, Fai
     if upstream.is_blocked(pod) {
         return Err(Failure::Blocked);
     }
-    let connected =
-        tokio::time::timeout(CONNECT_TIMEOUT, LinkStream::to_pod(None, pod, privileged_ports::connect)).await;
+    let connected = tokio::time::timeout(CONNECT_TIMEOUT, LinkStream::to_pod(None, pod, ports::connect)).await;
     let stream = connected.map_err(|_| Failure::Timeout)?.map_err(|_| Failure::Refused)?;
     stream.set_nodelay().map_err(|_| Failure::Refused)?;
     Ok(stream)

@@ -1,9 +1,10 @@
 //! The gRPC service that injects faults into a process.
 
+use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
-use anyhow::Context;
+use anyhow::anyhow;
 use futures_util::stream::BoxStream;
 use squall_platform::net::UnixListener;
 use squall_platform::task;
@@ -88,7 +89,15 @@ impl Faults for Service {
 
 /// Accepts faults for a target on a socket, until the current runtime shuts down.
 pub fn serve(socket: &Path, target: Arc<dyn Target>) -> anyhow::Result<()> {
-    let listener = UnixListener::bind(socket).with_context(|| format!("listening on {}", socket.display()))?;
+    let listener = UnixListener::bind(socket).map_err(|error| {
+        let hint = match error.kind() {
+            ErrorKind::Unsupported | ErrorKind::PermissionDenied => {
+                "; the cluster's directory may be unable to hold Unix sockets, so name another one with --dir"
+            }
+            _ => "",
+        };
+        anyhow!("listening on {}: {error}{hint}", socket.display())
+    })?;
     task::spawn(grpc::serve_unix(listener, Routes::new(FaultsServer::new(Service(target)))));
     Ok(())
 }

@@ -1,5 +1,7 @@
 //! The flags that every process has.
 
+use std::net::SocketAddr;
+
 use clap::Args;
 
 use crate::flags::arg_list::ArgList;
@@ -18,18 +20,23 @@ pub struct ProcessFlags {
     /// Number of threads that serve requests [default: 1]
     #[arg(long)]
     pub worker_threads: Option<usize>,
+
+    /// Keep this address bound without listening, which shows other clusters that its network is in use
+    #[arg(long, value_name = "ADDRESS", hide = true)]
+    pub hold: Option<SocketAddr>,
 }
 
 impl ProcessFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { log, end_with_stdin, worker_threads } = self;
+        let Self { log, end_with_stdin, worker_threads, hold } = self;
         let threads = worker_threads.map(|count| count.to_string());
         ArgList::default()
             .option("log", log.as_ref())
             .switch("end-with-stdin", *end_with_stdin)
             .option("worker-threads", threads)
+            .option("hold", hold.map(|address| address.to_string()))
     }
 }
 
@@ -40,7 +47,8 @@ mod tests {
 
     #[test]
     fn flags_round_trip() {
-        let full = ProcessFlags { log: Some("debug".to_owned()), end_with_stdin: true, worker_threads: Some(4) };
+        let hold = "127.64.48.253:6443".parse().ok();
+        let full = ProcessFlags { log: Some("debug".to_owned()), end_with_stdin: true, worker_threads: Some(4), hold };
         for flags in [full, ProcessFlags { log: Some("info".to_owned()), ..ProcessFlags::default() }] {
             assert_eq!(parse_args::<ProcessFlags>(flags.to_args()), flags);
         }

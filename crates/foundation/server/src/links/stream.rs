@@ -17,11 +17,11 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use super::lane::Lanes;
 use super::member::{MemberLinks, Peer};
 use super::pods::PodLinks;
+use crate::ports::{self, API_PORT};
 use crate::transport::Duplex;
 
 /// The source address by which a local apiserver knows that a connection does not come from a client.
 const INTERNAL_SOURCE: IpAddr = IpAddr::V4(Ipv4Addr::new(127, 0, 0, 2));
-const APISERVER_PORT: u16 = 6443;
 const PIPE_BYTES: usize = 64 << 10;
 /// How long a relay tries to deliver the last bytes of a closed stream. This bounds the sockets that a long cut holds.
 const LINGER: Duration = Duration::from_secs(30);
@@ -70,12 +70,15 @@ impl LinkStream {
         if let Some(lanes) = links.and_then(|links| links.faulty_lanes(peer)) {
             Box::pin(lanes.handshake()).await?;
         }
-        let is_local_apiserver = address.is_ipv4() && address.ip().is_loopback() && address.port() == APISERVER_PORT;
-        let socket = if is_local_apiserver && !is_simulated() {
-            TcpSocket::bind((INTERNAL_SOURCE, 0).into())?.connect(address).await?
-        } else {
-            TcpStream::connect(address).await?
+        let is_local = address.is_ipv4() && address.ip().is_loopback() && !is_simulated();
+        let is_local_apiserver = is_local && ports::candidates((address.ip(), API_PORT).into()).any(|at| at == address);
+        let connect = move |at| async move {
+            match is_local_apiserver {
+                true => TcpSocket::bind((INTERNAL_SOURCE, 0).into())?.connect(at).await,
+                false => TcpStream::connect(at).await,
+            }
         };
+        let socket = ports::connect_with(address, connect).await?;
         socket.set_nodelay(true)?;
         Ok(Self::monitored(socket, links, peer))
     }

@@ -9,7 +9,7 @@ use anyhow::anyhow;
 use squall_platform::net::TcpStream;
 use squall_platform::time::Instant;
 use squall_server::links::LinkStream;
-use squall_server::privileged_ports;
+use squall_server::ports;
 
 use super::connection::{Connection, ExchangeError};
 use super::destination::{Destination, Route};
@@ -126,7 +126,7 @@ impl Client {
                 addresses.get_or_init(|| (local, address));
             };
             let connect = |address| TcpStream::connect_and_report(address, on_local_address);
-            match LinkStream::to_pod(None, address, |address| privileged_ports::connect_with(address, connect)).await {
+            match LinkStream::to_pod(None, address, |address| ports::connect_with(address, connect)).await {
                 Ok(stream) => return Ok(stream),
                 Err(error) => {
                     if matches!(self.plan.to.route, Route::Headless { .. }) {

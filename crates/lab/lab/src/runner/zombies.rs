@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use squall_platform::net::TcpStream;
 use squall_referee::history::{ChangeType, History, Subject, World};
+use squall_server::ports;
 
 /// The timeout for connecting to a removed pod.
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
@@ -27,7 +27,7 @@ pub async fn find(history: &History, world: &World) -> Vec<String> {
         }
     }
     let probes = removed.iter().map(|(address, pod)| async move {
-        let open = tokio::time::timeout(CONNECT_TIMEOUT, TcpStream::connect(*address)).await;
+        let open = tokio::time::timeout(CONNECT_TIMEOUT, ports::connect(*address)).await;
         matches!(open, Ok(Ok(_))).then(|| format!("the pod {pod} was removed, but {address} still accepts connections"))
     });
     join_all(probes).await.into_iter().flatten().collect()

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use squall_sandbox::Transport;
-use squall_server::privileged_ports::fallback;
 use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
@@ -104,8 +103,8 @@ impl Datagrams {
         let mut ports = self.ports.lock();
         if !ports.contains_key(&number) && ports.len() < MAX_PORTS {
             let address = SocketAddr::from((self.shared.address, number));
-            let mut choices = [Some(address), fallback(address), Some((self.shared.address, 0).into())].into_iter();
-            let socket = choices.find_map(|at| std::net::UdpSocket::bind(at?).ok())?;
+            let mut choices = squall_server::ports::candidates(address).chain([(self.shared.address, 0).into()]);
+            let socket = choices.find_map(|at| std::net::UdpSocket::bind(at).ok())?;
             let socket = Arc::new(socket.set_nonblocking(true).and_then(|()| UdpSocket::from_std(socket)).ok()?);
             let routes = Routes::default();
             let mut reading = JoinSet::new();

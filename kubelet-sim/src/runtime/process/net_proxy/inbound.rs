@@ -5,7 +5,7 @@
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -13,14 +13,12 @@ use std::time::Duration;
 
 use squall_platform::net::{TcpListener, TcpStream};
 use squall_sandbox::{Transport, netlink};
-use squall_server::privileged_ports::fallback;
 use tokio::sync::mpsc;
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use super::datagrams::Datagrams;
 use super::{MAX_PORTS, Shared};
-use crate::runtime::network::bind_socket;
 use crate::runtime::network::relay::relay;
 
 /// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
@@ -82,13 +80,10 @@ fn ports(shared: &Shared, sock_diag: &OwnedFd, transport: Transport) -> BTreeSet
     public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(MAX_PORTS).collect()
 }
 
-/// Listens on a port at the pod's address. Returns `None` if a host process uses the port. A pod event reports that
+/// Listens on a port at the pod's address. Returns `None` if a host process has that address. A pod event reports that
 /// conflict, and the next poll tries again.
 fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
-    let address = SocketAddr::from((shared.address, port));
-    let socket = bind_socket(address).ok()?;
-    let is_found = socket.local_addr().is_ok_and(|bound| bound == address || Some(bound) == fallback(address));
-    is_found.then(|| socket.listen(BACKLOG).ok())?
+    squall_server::ports::bind((shared.address, port).into()).and_then(|socket| socket.listen(BACKLOG)).ok()
 }
 
 async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(TcpStream, u16)>) {

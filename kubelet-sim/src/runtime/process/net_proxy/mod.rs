@@ -26,7 +26,7 @@ use parking_lot::Mutex;
 use rustix::net::SendFlags;
 use squall_platform::net::TcpListener;
 use squall_sandbox::{Transport, netlink};
-use squall_server::privileged_ports::fallback;
+use squall_server::ports;
 use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
@@ -173,8 +173,8 @@ impl Shared {
     }
 }
 
-/// Returns the socket address at which a cluster address is actually served: the address itself, or its substitute for
-/// a privileged port. A socket counts only if it is bound to exactly that address. A host process that is bound to the
+/// Returns the socket address at which a cluster address is actually served: the address itself, or one with a
+/// substitute port. A socket counts only if it is bound to exactly that address. A host process that is bound to the
 /// wildcard address would also respond at cluster addresses, and pods must not reach such a process.
 fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
     if !address.ip().is_loopback() {
@@ -186,10 +186,10 @@ fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr
     let sock_diag = netlink::open_sock_diag().ok()?;
     let is_bound =
         |at: &SocketAddr| netlink::listeners(&sock_diag, transport, at.port()).is_ok_and(|all| all.contains(at));
-    [Some(address), fallback(address)].into_iter().flatten().find(is_bound)
+    ports::candidates(address).find(is_bound)
 }
 
-/// Returns whether an address is that of a cluster's edge. The edge does not check who listens at a pod's address, so
+/// Returns whether an address is that of a cluster's edge. The edge also forwards to endpoints outside the cluster, so
 /// it would be a way around [`bound_address`].
 fn is_edge(address: SocketAddr) -> bool {
     matches!(address, SocketAddr::V4(address) if matches!(address.ip().octets(), [127, 64..128, 32, 1]))

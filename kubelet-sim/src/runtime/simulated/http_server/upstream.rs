@@ -10,7 +10,7 @@ use hyper::body::Incoming;
 use hyper::header::{CONNECTION, HOST, HeaderValue};
 use hyper::{Request, Response, StatusCode, Uri};
 use squall_platform::task;
-use squall_server::privileged_ports;
+use squall_server::ports;
 use squall_server::transport;
 use squall_sim_shell::network::PodIdentity;
 
@@ -93,7 +93,7 @@ async fn send_one(pod: &PodIdentity, forwarded: Forwarded) -> Result<OpenRespons
 
 async fn exchange(address: SocketAddr, request: Request<Full<Bytes>>) -> Option<Response<Incoming>> {
     // Traffic inside a pod bypasses the node's network, with its faults and policies.
-    let stream = privileged_ports::connect(address).await.ok()?;
+    let stream = ports::connect(address).await.ok()?;
     let (mut sender, connection) = transport::http1_client(transport::boxed(stream)).await.ok()?;
     // The task ends when the response is complete or dropped.
     task::spawn(async move { drop(connection.await) });

@@ -8,7 +8,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use squall_platform::net::TcpStream;
-use squall_server::privileged_ports;
+use squall_server::ports;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 
@@ -123,7 +123,7 @@ impl Connection {
     /// Connects, sends the first `sent` bytes of `message`, and receives for up to `wait`. Returns `None` if the server
     /// refuses or closes the connection.
     async fn open(address: SocketAddr, message: &[u8], sent: usize, wait: Duration) -> Option<Self> {
-        let stream = timeout(RESPONSE_TIMEOUT, privileged_ports::connect(address)).await.ok()?.ok()?;
+        let stream = timeout(RESPONSE_TIMEOUT, ports::connect(address)).await.ok()?.ok()?;
         let (first, withheld) = message.split_at_checked(sent)?;
         let mut connection = Self { stream, withheld: withheld.to_vec(), received: Vec::new(), is_closed: false };
         connection.exchange(first, wait).await;
