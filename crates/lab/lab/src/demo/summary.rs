@@ -34,6 +34,8 @@ pub struct Takeover {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
+    /// The worst outcome of both runs.
+    pub outcome: Outcome,
     /// Every reason why the demo failed. Empty if it passed.
     pub reasons: Vec<String>,
     /// The timing profile.
@@ -79,7 +81,10 @@ impl Summary {
         let (from, to) = rollout_period(record);
         let Requests { succeeded, failed: failed_requests, slowest_ms, .. } =
             record.arms.first().map(|arm| arm.requests.clone()).unwrap_or_default();
+        let outcome = verdict.outcome.max(client_cut_off.verdict.outcome);
+        let lacks_takeover = outcome < Outcome::Inconclusive && takeovers.iter().any(Result::is_err);
         Self {
+            outcome: if lacks_takeover { Outcome::Fail } else { outcome },
             reasons: failed.map(|reason| reason.text.clone()).chain(missing_takeovers).collect(),
             timing: record.timing.clone(),
             ready_seconds: record.ready_seconds,

@@ -7,13 +7,12 @@ use std::time::Duration;
 use anyhow::{Context, anyhow, bail};
 use futures_util::future::join_all;
 use squall_api::core::v1::Pod;
-use squall_client::{TimedOut, WAIT_TIMEOUT};
 use squall_platform::task::JoinSet;
 use squall_referee::evidence::{ArmRecord, Blocker, ExpectationResult, LoadRecord, Obstacle, Problem, StepRecord};
 use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
 
-use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity};
+use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity, time_limit_of};
 use super::blocked::{self, Blocked, Workload};
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
@@ -148,9 +147,7 @@ impl ArmRunner {
     /// Records the error that stopped the arm, and heals its faults immediately.
     pub fn stop_with_error(&mut self, error: &anyhow::Error) {
         if self.stopped.is_none() {
-            let step_limit = error.downcast_ref::<TimeLimitExceeded>().map(|timeout| timeout.limit);
-            let timed_out = step_limit.or_else(|| error.is::<TimedOut>().then_some(WAIT_TIMEOUT));
-            let problem = Problem { text: format!("{error:#}"), timed_out };
+            let problem = Problem { text: format!("{error:#}"), timed_out: time_limit_of(error) };
             self.state.note(format!("stopped: {problem}"));
             self.stopped = Some(problem);
         }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_checkers::traffic::Tally;
+use squall_client::{Reason, TimedOut, WAIT_TIMEOUT};
 use squall_platform::time::Instant;
 use tokio::sync::watch;
 
@@ -27,6 +28,18 @@ pub struct TimeLimitExceeded {
     pub text: String,
     /// The time limit.
     pub limit: Duration,
+}
+
+/// Returns the time limit that expired, if slow processes can cause an error.
+pub fn time_limit_of(error: &anyhow::Error) -> Option<Duration> {
+    let is_unavailable = |error: &squall_client::Error| match error {
+        squall_client::Error::Unreachable { refused, .. } => !refused,
+        other => other.is(Reason::ServiceUnavailable) || other.is(Reason::Timeout),
+    };
+    let step_limit = error.downcast_ref::<TimeLimitExceeded>().map(|timeout| timeout.limit);
+    let wait_limit = error.is::<TimedOut>().then_some(WAIT_TIMEOUT);
+    // A quorum is lost within seconds, however long the request was retried.
+    step_limit.or(wait_limit).or_else(|| error.downcast_ref().is_some_and(is_unavailable).then_some(Duration::ZERO))
 }
 
 /// The error for a command that failed in a step that accepts any exit code.

@@ -41,7 +41,12 @@ fn reports_timeout(line: &str) -> bool {
     // Take the message from the client's error type, so that this check still works if the message is reworded.
     let no_response =
         squall_client::Error::Unreachable { endpoints: Vec::new(), reason: String::new(), refused: false };
-    KUBERNETES_TIMEOUT_PHRASES.iter().any(|phrase| line.contains(phrase)) || line.contains(&no_response.to_string())
+    // Apiservers lose their quorum when their heartbeats time out.
+    let own_messages = [no_response.to_string(), squall_api::Error::no_quorum().to_string()];
+    KUBERNETES_TIMEOUT_PHRASES
+        .into_iter()
+        .chain(own_messages.iter().map(String::as_str))
+        .any(|text| line.contains(text))
 }
 
 #[cfg(test)]
@@ -55,6 +60,7 @@ mod tests {
         assert!(reports_timeout(&format!("error: {unreachable}")));
         assert!(reports_timeout("error: timed out waiting for the condition"));
         assert!(reports_timeout("error: deployment \"web\" exceeded its progress deadline"));
+        assert!(reports_timeout(&format!("Error from server: {}", squall_api::Error::no_quorum().status.message)));
         assert!(!reports_timeout("Error from server (NotFound): deployments.apps \"web\" not found"));
     }
 }

@@ -63,6 +63,7 @@ mod writes;
 mod zombies;
 
 pub use branching::{Checkpoints, Stage};
+pub use cpu::Starved;
 pub use losses::{ProgramLine, ProgramLog};
 pub use options::{Backend, RunOptions};
 pub use record::{Note, NoteKind, Record};

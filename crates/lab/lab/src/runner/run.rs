@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use futures_util::future::LocalBoxFuture;
 use squall_checkers::agreement::{self, Comparison};
 use squall_checkers::{Checkers, Recorder, StateReader};
@@ -19,6 +19,7 @@ use squall_referee::verdict::{self, Evidence};
 use squall_server::{direct, lean};
 use tokio_util::sync::CancellationToken;
 
+use super::arm_state::TimeLimitExceeded;
 use super::arms::{Arms, with_timeout};
 use super::lanes::LeaderRecorder;
 use super::losses::ProgramLog;
@@ -146,7 +147,7 @@ struct Observations {
 async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> anyhow::Result<Observations> {
     let StartedRun { runner, arms, mut recorder, checkers, lanes, .. } = run;
     // Computation takes no virtual time, so a busy machine cannot affect a simulation.
-    let meter = (options.backend == Backend::Processes).then(|| cpu::measure(runner.clone()));
+    let mut meter = (options.backend == Backend::Processes).then(|| cpu::measure(runner.clone()));
     let arms_done = CancellationToken::new();
     let arms = async {
         let arms = arms.finish(scenario, &options.cancel).await;
@@ -154,7 +155,10 @@ async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> 
         arms
     };
     let (arms, requests_result) = tokio::join!(arms, checkers.run(&runner.client, arms_done.clone()));
-    let arms = arms?;
+    let arms = match (meter.take_if(|_| arms.is_err()), arms) {
+        (Some(meter), Err(error)) => return Err(cpu::explain(error, &meter.finish().await)),
+        (_, arms) => arms?,
+    };
     wait_for_cleanup(&runner.state_reader, scenario.settle).await;
     let agreed = wait_for_agreement(&runner.client, scenario.settle).await;
     let checked = match requests_result {
@@ -239,7 +243,14 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
     let mut cluster = Cluster::create(&run_options.dir.join(CLUSTER_DIRECTORY), options, Lifetime::Attached)?;
     cluster.start_all()?;
     let client = cluster.client()?;
-    wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await.context("waiting for the cluster")?;
+    let started = Instant::now();
+    let before = (run_options.backend == Backend::Processes).then(|| cpu::Reading::take(&cluster, Duration::ZERO));
+    if let Err(error) = wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await {
+        let (text, waited) = (format!("waiting for the cluster: {error:#}"), started.elapsed());
+        ensure!(waited >= WAIT_TIMEOUT, text);
+        let sample = before.map(|before| cpu::Reading::take(&cluster, waited).since(&before));
+        return Err(cpu::explain(TimeLimitExceeded { text, limit: WAIT_TIMEOUT }.into(), sample.as_slice()));
+    }
     Ok((cluster, client))
 }
 

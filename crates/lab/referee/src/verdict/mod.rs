@@ -33,6 +33,7 @@ use std::time::Duration;
 
 pub use dips::Dip;
 pub use outage::Outage;
+pub use overload::{around, explains_timeout};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_collections::Order;
@@ -44,6 +45,8 @@ use crate::evidence::{
 use crate::history::History;
 use crate::invariants::{self, Scope};
 use crate::judge::{Judgement, judge};
+
+const WHOLE_RUN: RangeInclusive<Duration> = Duration::ZERO..=Duration::MAX;
 
 /// The outcome of a scenario, from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -239,7 +242,7 @@ fn add_outage_reason(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>
         // If a timeout ended the load early, the Service might still have recovered.
         let timed_out = arm.stopped.as_ref().and_then(|stopped| stopped.timed_out);
         let text = format!("{text}; attributed to {attributed_to}");
-        reasons.add_problem(Outcome::Fail, Problem { text, timed_out });
+        reasons.add_problem(Outcome::Fail, Problem { text, timed_out }, &[*from..=Duration::MAX]);
     } else if !arm.clients_may_fail {
         let seconds = to.saturating_sub(*from).as_secs_f64();
         let text = format!("{name}: the service {service} had no ready endpoint for {seconds:.1} s");
@@ -259,31 +262,38 @@ fn describe_leader(lanes: &[Lane], at: Duration) -> String {
 
 fn add_arm_reasons(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
     let name = &arm.name;
+    // A time limit starts with the last step, or after it.
+    let (from, to) = arm.steps.last().map(|step| (step.from, step.to)).unwrap_or_default();
     if let Some(stopped) = &arm.stopped {
         reasons.add_problem(
             Outcome::Fail,
             Problem { text: format!("{name}: a step failed: {stopped}"), timed_out: stopped.timed_out },
+            &[from..=to.saturating_add(stopped.timed_out.unwrap_or_default())],
         );
     }
     // If a slow process could explain a failed request, treat the failure like a timeout. The time limit is zero,
     // because even a brief delay can fail a request.
-    let request_time_limit =
-        arm.requests.failures.iter().any(|failure| failure.may_be_overload).then_some(Duration::ZERO);
+    let request_time_limit = Some(Duration::ZERO);
+    let doubtful = arm.requests.failures.iter().filter(|failure| failure.may_be_overload);
+    let mut doubtful: Vec<_> = doubtful.map(|failure| failure.at..=failure.at + failure.duration).collect();
+    doubtful.dedup_by_key(|period| (period.start().as_secs(), period.end().as_secs()));
+    // Expectations are checked when all arms have finished.
+    let since_last_step = [from..=Duration::MAX];
     for expected in &arm.expected {
         if let Some(instead) = &expected.instead {
             let why: String = expected.why.iter().map(|why| format!("\n    {why}")).collect();
             let text = format!("{name}: expected that {}; {instead}{why}", expected.text);
-            let timed_out = match expected.decided_by {
-                DecidedBy::Time(limit) => Some(limit),
-                DecidedBy::FailedRequests => request_time_limit,
-                DecidedBy::History => None,
+            let (timed_out, periods) = match expected.decided_by {
+                DecidedBy::Time(limit) => (Some(limit), &since_last_step[..]),
+                DecidedBy::FailedRequests => (request_time_limit, &doubtful[..]),
+                DecidedBy::History => (None, &[][..]),
             };
-            reasons.add_problem(Outcome::Fail, Problem { text, timed_out });
+            reasons.add_problem(Outcome::Fail, Problem { text, timed_out }, periods);
         }
     }
     if arm.requests.failed > 0 && !arm.clients_may_fail {
         let text = format!("{name}: {}", attribution::summary(&arm.requests));
-        reasons.add_problem(Outcome::Degraded, Problem { text, timed_out: request_time_limit });
+        reasons.add_problem(Outcome::Degraded, Problem { text, timed_out: request_time_limit }, &doubtful);
     }
 }
 
@@ -301,8 +311,10 @@ impl Reasons<'_> {
         self.all.push(Reason { outcome, text });
     }
 
-    fn add_problem(&mut self, outcome: Outcome, problem: Problem) {
-        match problem.timed_out.and_then(|limit| overload::explains_timeout(self.cpu, limit)) {
+    /// Adds a problem that arose in one of `periods`. Overload at any other time does not excuse it.
+    fn add_problem(&mut self, outcome: Outcome, problem: Problem, periods: &[RangeInclusive<Duration>]) {
+        let mut samples = periods.iter().map(|period| around(self.cpu, period.clone()));
+        match problem.timed_out.and_then(|limit| samples.find_map(|samples| explains_timeout(samples, limit))) {
             Some(busy) => {
                 self.too_busy.get_or_insert(busy);
                 self.add(Outcome::Inconclusive, format!("{}; the machine may be the cause", problem.text));
@@ -314,7 +326,7 @@ impl Reasons<'_> {
     /// Returns the value of `result`, or adds its problem as a failure.
     fn ok_or_fail<T>(&mut self, result: Result<T, Problem>, what: &str) -> Option<T> {
         let add = |problem: Problem| {
-            self.add_problem(Outcome::Fail, Problem { text: format!("{what}: {problem}"), ..problem });
+            self.add_problem(Outcome::Fail, Problem { text: format!("{what}: {problem}"), ..problem }, &[WHOLE_RUN]);
         };
         result.map_err(add).ok()
     }
@@ -333,7 +345,7 @@ impl Reasons<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::evidence::{FailedRequest, FailureMode, Harm, Receipt, Requests};
+    use crate::evidence::{FailedRequest, FailureMode, Harm, Receipt, Requests, StepRecord};
 
     const TIME: DecidedBy = DecidedBy::Time(Duration::from_secs(2));
 
@@ -403,6 +415,30 @@ mod tests {
         assert_eq!(outcome(None, false, true), Outcome::Inconclusive);
         assert_eq!(outcome(None, true, false), Outcome::Inconclusive);
         assert_eq!(outcome(Some("not so"), false, false), Outcome::Fail);
+    }
+
+    #[test]
+    fn overload_excuses_only_what_happened_around_it() {
+        let mut early = with_failed_request(FailureMode::Timeout);
+        early.requests.failures[0].at = Duration::from_secs(4);
+        let mut late = early.clone();
+        late.requests.failures[0].at = Duration::from_secs(20);
+        let after_step = |arm: ArmRecord, seconds| {
+            let (from, to) = (Duration::from_secs(seconds), Duration::from_secs(seconds + 2));
+            let step = StepRecord { text: String::new(), from, to, missed: None, is_mutating: false, obstacle: None };
+            ArmRecord { steps: vec![step], ..arm }
+        };
+        let timeout = || stopped(Problem::timeout("waited 2s".to_owned(), Duration::from_secs(2)));
+        for (arm, outcome) in [
+            (early, Outcome::Inconclusive),
+            (late, Outcome::Degraded),
+            (after_step(timeout(), 2), Outcome::Inconclusive),
+            (after_step(timeout(), 20), Outcome::Fail),
+            (after_step(expecting(TIME, Some("no")), 2), Outcome::Inconclusive),
+            (after_step(expecting(TIME, Some("no")), 20), Outcome::Fail),
+        ] {
+            assert_eq!(verdict(Run { arm: arm.clone(), is_busy: true, ..Run::default() }).outcome, outcome, "{arm:?}");
+        }
     }
 
     /// Each case lists its outcome on an idle machine and on a busy machine.

@@ -1,6 +1,7 @@
 //! Decides whether the machine was too busy to schedule the cluster's processes and the test clients promptly. On such
 //! a machine, a timeout says nothing about the system under test.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::evidence::CpuSample;
@@ -8,6 +9,8 @@ use crate::evidence::CpuSample;
 /// The minimum length of a period that counts as overload. It is longer than a normal burst of activity, and shorter
 /// than the timeouts of clients.
 const MIN_PERIOD: Duration = Duration::from_secs(3);
+/// How long the cluster may need to recover from a stall, for example to elect leaders and to mark nodes as ready.
+const AFTEREFFECT: Duration = Duration::from_secs(5);
 /// A total wait time up to this value, summed over all processes, is ignored.
 const NEGLIGIBLE_WAIT: Duration = Duration::from_millis(300);
 /// If the test's processes get at least this share of the CPU time, they are waiting for each other and not for
@@ -47,10 +50,19 @@ fn is_too_busy(sample: &CpuSample) -> bool {
 }
 
 /// Returns the period in which the machine was too busy, if it explains why something did not happen within `limit`.
+#[must_use]
 pub fn explains_timeout(samples: &[CpuSample], limit: Duration) -> Option<CpuSample> {
     let busy = worst(samples, limit).filter(is_too_busy)?;
     let share = busy.ran.as_secs_f64() / (busy.ran + busy.waited).as_secs_f64();
     (limit.mul_f64(share) < SUFFICIENT_TIME).then_some(busy)
+}
+
+/// Returns the samples that can explain what went wrong in a period. A stall has effects for a while after it.
+#[must_use]
+pub fn around(samples: &[CpuSample], period: RangeInclusive<Duration>) -> &[CpuSample] {
+    let first = samples.partition_point(|sample| sample.to.saturating_add(AFTEREFFECT) < *period.start());
+    let end = samples.partition_point(|sample| sample.from < period.end().saturating_add(MIN_PERIOD));
+    samples.get(first..end).unwrap_or_default()
 }
 
 #[cfg(test)]
