@@ -1,20 +1,20 @@
-//! The cluster and the namespace that a command works on.
+//! The client and the namespace of a command, for the cluster that [`crate::cluster_selection`] has selected.
 
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ClusterEntry, Kubeconfig};
-use squall_cluster::Cluster;
 use squall_kubeconfig::{Connection, Secrets, Target, Warnings};
 use squall_platform::is_simulated;
 use squall_platform::process::ProcessLocal;
+use squall_server::ports;
 use tokio::sync::OnceCell;
 
-use crate::cli::{DirArgs, Global, Intent, not_in_this_build};
+use crate::cli::{Global, Intent, not_in_this_build};
 use crate::extension::Extension;
 use crate::failure::Failure;
 use crate::kinds::Kinds;
@@ -222,7 +222,13 @@ async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Arc
 fn rest_connection(global: &Global, target: &Target) -> anyhow::Result<Arc<dyn Connection>> {
     let warnings = if global.intent == Intent::Monitor { Warnings::FullScreen } else { Warnings::Print(line_error) };
     let missing = || anyhow::anyhow!(not_in_this_build("the client for clusters that it did not create"));
-    (Extension::installed().ok_or_else(missing)?.connect)(target, request_timeout(global), warnings)
+    // `--server` may be the address of an apiserver as the cluster's objects show it.
+    let mut target = target.clone();
+    let address = target.cluster.server.as_deref().and_then(|url| url.strip_prefix("https://")?.parse().ok());
+    if let Some(address) = address.filter(|_| target.is_squall()) {
+        target.cluster.server = Some(format!("https://{}", ports::locate(address)));
+    }
+    (Extension::installed().ok_or_else(missing)?.connect)(&target, request_timeout(global), warnings)
 }
 
 /// Returns the kubeconfig of a Squall cluster. `--server` replaces its list of apiservers.
@@ -237,23 +243,4 @@ fn native_kubeconfig(global: &Global, target: &Target) -> Result<Kubeconfig, Fai
 /// Returns `--request-timeout`. As in kubectl, zero means that the flag is not set.
 fn request_timeout(global: &Global) -> Option<Duration> {
     global.request_timeout.filter(|timeout| !timeout.is_zero())
-}
-
-/// Returns the directory of the cluster that a command works on. This is `--dir` if it is set. Otherwise, it is the
-/// nearest `.squall` in the working directory or a parent. If there is none, it is `.squall` in the working directory.
-pub fn cluster_dir(dir: &DirArgs) -> Result<PathBuf, Failure> {
-    let cwd = std::env::current_dir().map_err(anyhow::Error::from)?;
-    let default = Path::new(squall_client::DIR);
-    Ok(match &dir.dir {
-        Some(explicit) => explicit.clone(),
-        None => squall_client::nearest_dir(&cwd)
-            .filter(|nearest| *nearest != cwd.join(default))
-            .unwrap_or_else(|| default.to_owned()),
-    })
-}
-
-/// Returns the first file in `KUBECONFIG`, if it is not this cluster's kubeconfig.
-pub fn other_kubeconfig(cluster: &Cluster) -> Option<PathBuf> {
-    let first = kubeconfig::from_environment().into_iter().next();
-    first.filter(|path| path.canonicalize().ok().as_deref() != Some(&cluster.kubeconfig()))
 }

@@ -3,6 +3,8 @@
 use squall_api::error::Reason;
 use squall_client::Error;
 use squall_cluster::own_name;
+use squall_lab::runner::Starved;
+use squall_referee::verdict::Outcome;
 
 /// Why a command failed. It holds one message for each operation that failed.
 #[derive(Debug)]
@@ -85,6 +87,21 @@ impl Failure {
     pub fn all(failures: Vec<Self>) -> Result<(), Self> {
         let texts: Vec<String> = failures.into_iter().flat_map(|failure| failure.texts).collect();
         if texts.is_empty() { Ok(()) } else { Err(Self::of(texts)) }
+    }
+
+    /// Fails with the reasons of a run that either passes or fails, unless it is inconclusive. `Ok` if there are none.
+    pub fn of_run(outcome: Outcome, reasons: Vec<String>) -> Result<(), Self> {
+        let code = if outcome == Outcome::Inconclusive { outcome.exit_code() } else { EXIT_FAILURE };
+        Self::all(reasons.into_iter().map(Self::error).collect()).map_err(|failure| failure.with_code(code))
+    }
+
+    /// The error that ended such a run before its verdict. The run is inconclusive if its processes were starved.
+    pub fn of_unfinished_run(error: anyhow::Error) -> Self {
+        let inconclusive = Outcome::Inconclusive;
+        match error.is::<Starved>() {
+            true => Self::plain(format!("{inconclusive}: {error:#}")).with_code(inconclusive.exit_code()),
+            false => Self::error(format!("{error:#}")),
+        }
     }
 
     /// The messages, one for each failure.

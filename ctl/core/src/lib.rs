@@ -2,6 +2,7 @@
 //! through an [`Extension`].
 
 pub mod cli;
+mod cluster_selection;
 mod commands;
 pub mod context;
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulated command reads no URLs")]

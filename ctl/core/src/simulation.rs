@@ -63,6 +63,7 @@ const fn can_be_simulated(command: &Command) -> bool {
         | Command::Snapshot(_)
         | Command::Image(_)
         | Command::Grpc(_)
+        | Command::Link { .. }
         | Command::ManPages { .. } => false,
     }
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use expect_test::expect_file;
 use squall_cluster::own_name;
-use squall_ctl_core::cli::Cli;
+use squall_ctl_core::cli::{Cli, hide_unused_flags};
 
 const INTRODUCTION: &str = "\
 <!-- Generated from ctl/core/src/cli and ctl/src/cli. To update: UPDATE_EXPECT=1 cargo test --lib cli_reference -->
@@ -16,6 +16,10 @@ const INTRODUCTION: &str = "\
 # Commands
 
 This page lists every command and option. `squall COMMAND --help` prints the same information.";
+
+const GLOBAL_OPTIONS: &str = "\
+Every command accepts `-h` or `--help`. All options below apply to a command, unless its section lists only some. See
+[Choose the cluster](../guides/operating.md#choose-the-cluster).";
 
 #[test]
 fn cli_reference_is_current() {
@@ -30,11 +34,11 @@ fn markdown_is_escaped_outside_code_spans() {
 
 fn page() -> String {
     crate::EXTENSION.install();
-    let mut root = Cli::command();
+    let mut root = hide_unused_flags(Cli::command());
     root.build();
     let globals: Vec<&Arg> = root.get_arguments().filter(|arg| arg.is_global_set() && is_listed(arg)).collect();
     let mut blocks = vec![INTRODUCTION.to_owned(), subcommand_table(&root, own_name())];
-    blocks.push("## Global options\n\nEvery command accepts these options, and `-h` or `--help`.".to_owned());
+    blocks.push(format!("## Global options\n\n{GLOBAL_OPTIONS}"));
     blocks.extend(globals.iter().copied().map(argument));
     blocks.push("`squall --version` prints the version.".to_owned());
     for command in subcommands(&root) {
@@ -73,6 +77,18 @@ fn section(command: &Command, parent: &str, globals: &[&Arg]) -> Vec<String> {
             blocks.push(format!("**{title}**"));
             blocks.extend(group);
         }
+    }
+    let (used, unused): (Vec<&Arg>, Vec<&Arg>) =
+        command.get_arguments().filter(|arg| is_global(arg)).partition(|arg| is_listed(arg));
+    if !unused.is_empty() && !command.is_subcommand_required_set() {
+        let names = |args: &[&Arg]| {
+            code_list(&Vec::from_iter(args.iter().filter_map(|arg| Some(format!("--{}", arg.get_long()?)))))
+        };
+        blocks.push(match (used.len(), unused.len()) {
+            (0, _) => "Global options: none".to_owned(),
+            (_, 1) => format!("Global options: all but {}", names(&unused)),
+            _ => format!("Global options: {}", names(&used)),
+        });
     }
     blocks.extend(command.get_after_long_help().or(command.get_after_help()).map(|text| prose(&text.to_string())));
     blocks.extend(subcommands(command).flat_map(|subcommand| section(subcommand, &path, globals)));

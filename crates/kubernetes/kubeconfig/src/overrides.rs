@@ -59,9 +59,28 @@ impl Overrides {
         self.context.as_deref().filter(|name| !name.is_empty())
     }
 
+    /// Returns whether a flag chooses the cluster, and not only how to connect to it.
+    #[must_use]
+    pub fn selects_cluster(&self) -> bool {
+        [&self.context, &self.cluster, &self.server].into_iter().any(|flag| given(flag).is_some())
+    }
+
+    /// Returns the names of the flags that are set.
+    #[must_use]
+    pub fn given(&self) -> Vec<&'static str> {
+        let mut names: Vec<&str> = self.values().into_iter().map(|(name, _)| name).collect();
+        names.dedup();
+        names.extend(given(&self.token).map(|_| "token"));
+        names
+    }
+
     /// Returns these flags as unquoted words, for a command that is shown to the user. The token is left out.
     #[must_use]
     pub fn to_args(&self) -> Vec<String> {
+        self.values().into_iter().map(|(name, value)| format!("--{name}={value}")).collect()
+    }
+
+    fn values(&self) -> Vec<(&'static str, String)> {
         let flags = [
             ("context", &self.context),
             ("server", &self.server),
@@ -75,8 +94,8 @@ impl Overrides {
             ("as", &self.as_user),
             ("as-uid", &self.as_uid),
         ];
-        let flags = flags.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", given(value)?)));
-        flags.chain(self.as_group.iter().map(|group| format!("--as-group={group}"))).collect()
+        let flags = flags.into_iter().filter_map(|(name, value)| Some((name, given(value)?)));
+        flags.chain(self.as_group.iter().map(|group| ("as-group", group.clone()))).collect()
     }
 
     pub(crate) fn apply(&self, Target { cluster, user, .. }: &mut Target) {

@@ -10,8 +10,8 @@ use squall_cluster::TimingProfile;
 use squall_lab::help::{examples, examples_below};
 use squall_lab::runner::Backend;
 
-use super::cluster::DirArgs;
 use super::lab::StatusOutput;
+use super::scope::DIR;
 
 #[derive(Debug, Subcommand)]
 pub enum ChaosCommand {
@@ -160,8 +160,6 @@ pub struct SweepArgs {
 #[derive(Debug, Args)]
 pub struct JudgeArgs {
     #[command(flatten)]
-    pub dir: DirArgs,
-    #[command(flatten)]
     pub outputs: ReportArgs,
     /// Output format
     #[arg(short, long, value_enum)]
@@ -176,7 +174,7 @@ pub struct ReplayArgs {
     #[arg(long)]
     pub revision: Option<u64>,
     /// Working directory for the replay, removed on exit
-    #[arg(long, default_value = "replay", value_name = "DIR")]
+    #[arg(id = DIR, long = "dir", default_value = "replay", value_name = "DIR")]
     pub dir: PathBuf,
 }
 

@@ -1,5 +1,6 @@
 //! The flags of `squall cluster`. A member is one process of a cluster, such as `apiserver-0`.
 
+use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
@@ -23,7 +24,7 @@ pub enum ClusterCommand {
     Status(StatusArgs),
     /// Check that all apiservers have the same state
     #[command(after_help = "Exits with 0 if the states match, or 1 if they differ or an apiserver does not respond.")]
-    Check(DirArgs),
+    Check,
     /// Show the metrics of an apiserver in Prometheus format
     #[command(after_help = examples(&["cluster metrics apiserver-0 | grep fsync"]))]
     Metrics(LogsArgs),
@@ -49,6 +50,16 @@ pub enum ClusterCommand {
     Remove(RemoveArgs),
     /// Show the log of a member
     Logs(LogsArgs),
+    /// Print where other programs reach a port of a Service, a pod or an apiserver
+    #[command(after_help = examples_below(
+        "This is the address itself, unless another program has its port or you may not listen on that port.",
+        &["cluster address 127.64.0.10:80"],
+    ))]
+    Address {
+        /// Address as the cluster's objects show it
+        #[arg(value_name = "IP:PORT")]
+        address: SocketAddr,
+    },
     /// Write the certificates and the kubeconfig for a cluster that you start by hand
     #[command(after_help = examples_below(
         "Nothing is started. The help of apiserver, controller-manager and kubelet-sim shows how to run them.",
@@ -85,13 +96,6 @@ pub struct CertificatesArgs {
     /// Number of nodes
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u8).range(..=192))]
     pub nodes: u8,
-}
-
-#[derive(Debug, Clone, Args)]
-pub struct DirArgs {
-    /// Cluster directory [default: .squall in the current directory or a parent]
-    #[arg(long, value_name = "DIR")]
-    pub dir: Option<PathBuf>,
 }
 
 /// The size and options of a new cluster.
@@ -183,8 +187,6 @@ pub struct UpArgs {
     /// If this command created the cluster, the cluster is also deleted.
     #[arg(long = "exit-with", alias = "end-with", value_name = "PID", conflicts_with = "detach")]
     pub exit_with: Option<u32>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -192,8 +194,6 @@ pub struct StatusArgs {
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -204,8 +204,6 @@ pub struct MemberArgs {
     /// raft-leader or pod/web-0.
     #[arg(required = true)]
     pub members: Vec<String>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -213,8 +211,6 @@ pub struct AddArgs {
     /// Role of the new member
     #[arg(value_enum)]
     pub role: MemberRole,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
@@ -229,16 +225,12 @@ pub enum MemberRole {
 pub struct RemoveArgs {
     /// Apiserver or node to remove, like apiserver-1 or node-2
     pub member: String,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
 pub struct LogsArgs {
     /// Name of the member, like apiserver-0
     pub member: String,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -246,8 +238,6 @@ pub struct DownArgs {
     /// Also delete the cluster directory and all of its data
     #[arg(long)]
     pub delete: bool,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 /// The default directory for a multi-host plan.

@@ -7,7 +7,6 @@ use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use squall_lab::faults::{Fault, FullDisk, SlowDisk, Victim};
 use squall_lab::help::{examples, examples_below};
 
-use super::cluster::DirArgs;
 use super::lab::StatusOutput;
 
 #[derive(Debug, Subcommand)]
@@ -90,8 +89,6 @@ pub struct FaultFlags {
     /// Wait this long, and then heal the fault
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Option<Duration>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -121,8 +118,6 @@ pub struct FaultListArgs {
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -133,8 +128,6 @@ pub struct HealArgs {
     /// Heal all faults
     #[arg(long, conflicts_with = "name")]
     pub all: bool,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }
 
 #[derive(Debug, Args)]
@@ -145,6 +138,4 @@ pub struct ExperimentArgs {
     /// Only print the equivalent steps of a scenario
     #[arg(long)]
     pub dry_run: bool,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }

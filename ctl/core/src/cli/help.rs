@@ -9,6 +9,7 @@ use squall_cluster::own_name;
 use squall_lab::help::examples;
 
 use super::Cli;
+use super::scope::hide_unused_flags;
 use super::tools::{has_tools, not_in_this_build};
 
 /// Examples for the main jobs, without the binary name.
@@ -23,7 +24,7 @@ const GETTING_STARTED: [(&str, &str); 4] = [
 const GROUPS: [(&str, &[&str]); 3] = [
     ("Run a cluster and break it", &["demo", "cluster", "fault", "chaos", "ui", "watch", "history"]),
     ("Test manifests, rollouts and controllers", &["test", "why", "explore", "envtest"]),
-    ("More tools", &["grpc", "snapshot", "image", "doctor", "soak", "bench"]),
+    ("More tools", &["grpc", "snapshot", "image", "doctor", "link", "soak", "bench"]),
 ];
 
 /// The programs of a cluster.
@@ -80,26 +81,22 @@ pub fn command() -> Command {
     // Building adds clap's `help` subcommand.
     command.build();
     let template = template(&command);
-    let globals: Vec<&Arg> = command.get_arguments().filter(|arg| arg.is_global_set()).collect();
     let shorten = |subcommand: Command| {
-        if subcommand.get_name() == "test" && has_tools() { with_short_help(subcommand, &globals) } else { subcommand }
+        if subcommand.get_name() == "test" && has_tools() { with_short_help(subcommand) } else { subcommand }
     };
-    Cli::command().help_template(template).mut_subcommands(shorten)
+    hide_unused_flags(Cli::command()).help_template(template).mut_subcommands(shorten)
 }
 
 /// Puts the examples of `test` first, and makes its `-h` fit on one screen.
-fn with_short_help(test: Command, globals: &[&Arg]) -> Command {
+fn with_short_help(test: Command) -> Command {
     let (header, literal) = (*test.get_styles().get_header(), *test.get_styles().get_literal());
     let flags = COMMON_TEST_FLAGS.map(|(flag, about)| format!("  {literal}{flag:18}{literal:#}  {about}\n")).concat();
     let short = format!(
         "{header}Common options{header:#} (--help lists all):\n{flags}\n\
          Exit codes: 0 no errors, 1 errors, 2 invalid usage, 4 no verdict."
     );
-    // clap adds the global flags and `--help` too late to hide them, unless the command already has them.
-    let inherited = globals.iter().filter(|global| test.get_arguments().all(|own| own.get_id() != global.get_id()));
-    let inherited: Vec<Arg> = inherited.map(|global| (*global).clone()).collect();
-    test.args(inherited)
-        .disable_help_flag(true)
+    // clap adds `--help` too late to hide it, unless the command already has it.
+    test.disable_help_flag(true)
         .arg(Arg::new("help").short('h').long("help").action(ArgAction::Help).help("Print help (-h for a summary)"))
         .mut_args(|arg| arg.hide_short_help(true))
         .before_help(examples(&TEST_EXAMPLES))
@@ -141,7 +138,7 @@ fn template(command: &Command) -> String {
     }
     let name = own_name();
     text + &format!(
-        "\n\"{name} COMMAND --help\" shows examples and all options, including --kubeconfig,\n--context and --namespace. \"{name} --version\" prints the version."
+        "\n\"{name} COMMAND --help\" shows examples and all options, including --dir,\n--kubeconfig, --context and --namespace. \"{name} --version\" prints the version."
     )
 }
 

@@ -56,57 +56,15 @@ impl Intent {
 
 #[cfg(test)]
 mod tests {
-    use clap::{Arg, FromArgMatches};
     use expect_test::expect;
 
     use super::*;
-    use crate::cli::{Cli, DEFINITION};
-
-    /// Returns the intent of `command` and of every command below it.
-    fn intents(parser: &mut clap::Command, command: &clap::Command, path: &str) -> Vec<(String, Intent)> {
-        let mut found = Vec::new();
-        if !command.is_subcommand_required_set() {
-            found.push((path.to_owned(), Intent::of(&parse(parser, command, path).command)));
-        }
-        for subcommand in command.get_subcommands() {
-            found.extend(intents(parser, subcommand, &format!("{path} {}", subcommand.get_name())));
-        }
-        found
-    }
-
-    /// Parses a command with its required arguments, and with one more argument if it needs one of several.
-    fn parse(parser: &mut clap::Command, command: &clap::Command, path: &str) -> Cli {
-        let required: Vec<String> =
-            command.get_arguments().filter(|arg| arg.is_required_set()).flat_map(sample).collect();
-        let mut extras = std::iter::once(Vec::new()).chain(command.get_arguments().map(sample));
-        let parsed = extras.find_map(|extra| {
-            let words = path.split(' ').chain(required.iter().chain(&extra).map(String::as_str));
-            Cli::from_arg_matches(&parser.try_get_matches_from_mut(words).ok()?).ok()
-        });
-        parsed.unwrap_or_else(|| panic!("no sample arguments fit {path}: {required:?}"))
-    }
-
-    fn sample(arg: &Arg) -> Vec<String> {
-        let flag = arg.get_long().map(|long| format!("--{long}"));
-        let mut check = clap::Command::new("").arg(Arg::new("value").value_parser(arg.get_value_parser().clone()));
-        let listed = arg.get_possible_values();
-        let mut values = listed.iter().map(|value| value.get_name()).chain([
-            "1",
-            "1s",
-            "apiserver-0",
-            "node-0",
-            "127.0.0.1",
-            "a=127.0.0.1",
-            "pods",
-            "POST pods",
-        ]);
-        let value = values.find(|value| check.try_get_matches_from_mut(["", value]).is_ok());
-        flag.into_iter().chain(value.filter(|_| arg.get_action().takes_values()).map(str::to_owned)).collect()
-    }
+    use crate::cli::samples::{commands, parse};
 
     #[test]
     fn only_reading_commands_may_use_the_default_kubeconfig() {
-        let all = intents(&mut DEFINITION.clone(), &DEFINITION, "squall");
+        let intent = |(path, words): (String, Vec<String>)| (format!("squall {path}"), parse(&words).global.intent);
+        let all: Vec<(String, Intent)> = commands().into_iter().map(intent).collect();
         for path in ["squall delete", "squall rollout undo", "squall fault kill", "squall config set-context"] {
             assert!(all.contains(&(path.to_owned(), Intent::SquallOnly)), "{path}");
         }

@@ -16,6 +16,9 @@ mod node;
 mod parse;
 mod read;
 mod rollout;
+#[cfg(test)]
+pub mod samples;
+mod scope;
 mod set;
 mod snapshot;
 mod tools;
@@ -42,8 +45,8 @@ pub use chaos::{
     ReportArgs, Seeds, Shard, SweepArgs,
 };
 pub use cluster::{
-    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs,
-    MemberRole, PlanArgs, RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole,
+    PlanArgs, RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -69,6 +72,7 @@ pub use rollout::{
     RollingUpdateArgs, RolloutChangeArgs, RolloutCommand, RolloutHistoryArgs, RolloutStatusArgs, RolloutTargets,
     RolloutUndoArgs,
 };
+pub use scope::{Scope, hide_unused_flags};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 pub use tools::{ToolArgs, define_tools, not_in_this_build};
@@ -90,12 +94,16 @@ pub struct Cli {
     pub global: Global,
 }
 
-/// Flags that every command accepts.
+/// Flags that every command accepts. [`Scope`] says where they have an effect.
 #[derive(Debug, Clone, Args)]
 pub struct Global {
-    /// Kubeconfig file [default: $KUBECONFIG, or the nearest .squall/kubeconfig]
+    /// Directory of the cluster, if it is not the nearest .squall
+    #[arg(id = scope::DIR, long = "dir", global = true, value_name = "DIR", value_hint = ValueHint::DirPath)]
+    pub dir: Option<PathBuf>,
+    /// Kubeconfig file of the cluster
     ///
-    /// If there is neither, commands that only read use ~/.kube/config.
+    /// Commands for objects default to $KUBECONFIG, then to the nearest .squall, and then, if they only read, to
+    /// ~/.kube/config. Commands for processes and faults default to the nearest .squall.
     #[arg(long, global = true, value_name = "FILE", value_hint = ValueHint::FilePath)]
     #[arg(value_parser = OsStringValueParser::new().map(PathBuf::from))]
     pub kubeconfig: Option<PathBuf>,
@@ -112,6 +120,9 @@ pub struct Global {
     pub verbosity: u8,
     #[command(flatten)]
     pub connection: Overrides,
+    /// The cluster that the command works on.
+    #[arg(skip)]
+    pub scope: Scope,
     /// What the command needs from its cluster.
     #[arg(skip)]
     pub intent: Intent,
@@ -127,7 +138,7 @@ pub enum Command {
         "Starts a temporary cluster and updates an example Deployment from v1 to v2 under HTTP load. During the \
          rollout, the apiserver leader and the controller-manager leader are killed and restarted. Then the \
          client's network is cut during a rolling-update and during a Deployment's rollout. Exits with 0 if \
-         every check passes.",
+         every check passes, and with 4 if the run proves nothing, as on a machine that is too busy.",
         &["demo", "demo -o json > result.json"],
     ))]
     Demo(LabArgs),
@@ -203,6 +214,12 @@ pub enum Command {
     /// Show the kubeconfig, or set the default namespace
     #[command(subcommand)]
     Config(ConfigCommand),
+    /// Create a link to this binary for each component
+    #[command(after_help = examples(&["link target/bin", "link ~/.local/bin"]))]
+    Link {
+        /// Directory for the links, which should be on your PATH
+        dir: PathBuf,
+    },
     /// Generate a shell completion script
     #[command(after_help = format!("Example:\n  source <({} completion bash)", own_name()))]
     Completion {

@@ -4,10 +4,10 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
 
-use clap::{ArgMatches, FromArgMatches};
+use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use squall_api::duration;
 
-use super::{ChangeCommand, Cli, Command, CreateCommand, Intent, command};
+use super::{ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, scope};
 
 /// The name under which kubectl looks for the plugin.
 const PLUGIN_NAME: &str = "kubectl-why";
@@ -15,18 +15,17 @@ const PLUGIN_NAME: &str = "kubectl-why";
 impl Cli {
     /// Parses a command line, including the name of the program.
     pub fn from_args(mut args: Vec<OsString>) -> Result<Self, clap::Error> {
-        let mut command = command();
         let is_plugin = args.first().is_some_and(|program| Path::new(program).ends_with(PLUGIN_NAME));
-        if is_plugin && args.get(1).is_none_or(|first| first != "--version") {
+        let runs_why = is_plugin && args.get(1).is_none_or(|first| first != "--version");
+        if runs_why {
             args.insert(1, "why".into());
-            let help = "Kubeconfig file [default: $KUBECONFIG, or ~/.kube/config]";
-            command = command.mut_arg("kubeconfig", |flag| flag.help(help).long_help(help));
-            command = command.bin_name("kubectl").mut_subcommand("why", |why| {
-                let examples = why.get_after_help().map(ToString::to_string).unwrap_or_default();
-                why.after_help(examples.replace("squall why", "kubectl why"))
-            });
         }
-        let mut cli = Self::from_matches(&command.try_get_matches_from(args)?)?;
+        // Preparing the help of all commands takes longer than most commands do, so that waits until it is needed.
+        let matches = Self::command().try_get_matches_from(&args).or_else(|_| {
+            let with_help = if runs_why { as_plugin(command()) } else { command() };
+            with_help.try_get_matches_from(&args)
+        });
+        let mut cli = Self::from_matches(&matches?)?;
         cli.global.is_kubectl_plugin = is_plugin;
         Ok(cli)
     }
@@ -35,6 +34,13 @@ impl Cli {
     pub fn from_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut cli = Self::from_arg_matches(matches)?;
         cli.global.intent = Intent::of(&cli.command);
+        // The `--dir` of a replay is a scratch directory.
+        cli.global.dir.take_if(|_| matches!(cli.command, Command::Chaos(ChaosCommand::Replay(_))));
+        cli.global.scope = match &cli.command {
+            Command::Ui(args) if args.journal.is_some() && cli.global.dir.is_none() => Scope::None,
+            Command::Fault(FaultCommand::Apply(args)) if args.dry_run && cli.global.dir.is_none() => Scope::None,
+            _ => Scope::of(&scope::path_of(matches)),
+        };
         // As in kubectl, an empty value means that the flag is not set.
         cli.global.kubeconfig.take_if(|path| path.as_os_str().is_empty());
         cli.global.namespace.take_if(|namespace| namespace.is_empty());
@@ -49,6 +55,16 @@ impl Cli {
     }
 }
 
+/// Adapts the help to the plugin.
+fn as_plugin(command: clap::Command) -> clap::Command {
+    let help = "Kubeconfig file [default: $KUBECONFIG, or ~/.kube/config]";
+    command.bin_name("kubectl").mut_subcommand("why", |why| {
+        let examples = why.get_after_help().map(ToString::to_string).unwrap_or_default();
+        why.after_help(examples.replace("squall why", "kubectl why"))
+            .mut_arg("kubeconfig", |flag| flag.help(help).long_help(help))
+    })
+}
+
 /// Parses `--request-timeout`. As in kubectl, a number without a unit means seconds.
 pub fn request_timeout(text: &str) -> Result<Duration, String> {
     text.parse::<u32>().map(|seconds| Duration::from_secs(seconds.into())).or_else(|_| duration::parse(text))
@@ -57,7 +73,6 @@ pub fn request_timeout(text: &str) -> Result<Duration, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::FaultCommand;
 
     fn parse(line: &str) -> Result<Cli, clap::Error> {
         Cli::from_args(line.split(' ').map(Into::into).collect())

@@ -7,6 +7,7 @@ use squall_lab::help::{examples, examples_below};
 
 use super::cluster::TopologyArgs;
 use super::lab::StatusOutput;
+use super::scope::DIR;
 
 #[derive(Debug, Subcommand)]
 pub enum SnapshotCommand {
@@ -46,6 +47,6 @@ pub struct RestoreArgs {
     #[command(flatten)]
     pub topology: TopologyArgs,
     /// Directory for the new cluster
-    #[arg(long, default_value = ".squall", value_name = "DIR")]
+    #[arg(id = DIR, long = "dir", default_value = ".squall", value_name = "DIR")]
     pub dir: PathBuf,
 }

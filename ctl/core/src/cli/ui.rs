@@ -7,14 +7,9 @@ use clap::Args;
 use squall_cluster::own_name;
 use squall_lab::help::examples_below;
 
-use super::cluster::DirArgs;
-
 #[derive(Debug, Args)]
 #[command(after_help = format!("Press q to quit. \"{} ui\" shows a more detailed view in a browser.", own_name()))]
-pub struct WatchArgs {
-    #[command(flatten)]
-    pub dir: DirArgs,
-}
+pub struct WatchArgs {}
 
 #[derive(Debug, Args)]
 #[command(after_help = examples_below(
@@ -38,6 +33,4 @@ pub struct UiArgs {
     /// The connection is not encrypted.
     #[arg(long, value_name = "IP:PORT")]
     pub share: Option<SocketAddr>,
-    #[command(flatten)]
-    pub dir: DirArgs,
 }

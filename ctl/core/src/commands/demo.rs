@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use squall_lab::demo::{self, Phase, Summary, View};
 use squall_lab::report::updates::side_by_side;
 use squall_platform::time::Instant;
+use squall_referee::verdict::Outcome;
 use tokio::sync::watch;
 
 use crate::cli::{LabArgs, StatusOutput};
@@ -30,7 +31,7 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
         Ok(summary) => summary,
         Err(error) => {
             keep_logs(dir);
-            return Err(Failure::error(format!("the demo could not be completed: {error:#}")));
+            return Err(Failure::of_unfinished_run(error.context("the demo could not be completed")));
         }
     };
     match args.output {
@@ -41,7 +42,7 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
         return Ok(());
     }
     keep_logs(dir);
-    Failure::all(summary.reasons.into_iter().map(Failure::error).collect())
+    Failure::of_run(summary.outcome, summary.reasons)
 }
 
 fn keep_logs(dir: tempfile::TempDir) {
@@ -89,7 +90,11 @@ fn lines_of(View { phase, runner: status }: &View) -> Vec<String> {
 }
 
 fn report(summary: &Summary, nodes: usize) {
-    line(if summary.reasons.is_empty() { "PASSED" } else { "FAILED" });
+    line(match summary.outcome {
+        Outcome::Pass => "PASSED",
+        Outcome::Inconclusive => "INCONCLUSIVE",
+        Outcome::Degraded | Outcome::Fail => "FAILED",
+    });
     let row = |label: &str, text: String| line(&format!("  {label:<10}{text}"));
     row(
         "cluster",

@@ -1,6 +1,9 @@
 //! `squall doctor`: tries the features of this host that Squall uses, and says how to enable the missing ones.
 
+use std::fs::File;
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixListener;
 use std::path::Path;
 use std::time::Duration;
 
@@ -10,6 +13,7 @@ use serde_json::json;
 use squall_image::Store;
 use squall_lab::host::{SandboxFeature, probe};
 use squall_platform::linux;
+use squall_server::ports::{self, API_PORT, COMMON_PORTS, Obstacle};
 
 use crate::cli::{DoctorArgs, StatusOutput};
 use crate::failure::Failure;
@@ -17,6 +21,8 @@ use crate::output::{indented, line};
 
 /// A loopback address other than 127.0.0.1, like those of nodes and pods.
 const LOOPBACK_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
+/// An address in the range of clusters, whose ports have substitutes.
+const CLUSTER_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 64, 0, 1);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of trying one feature.
@@ -65,7 +71,16 @@ fn checks() -> Vec<Check> {
     });
     vec![
         Check { required: linux::IS_AVAILABLE, ..Check::optional("loopback", "running clusters", try_loopback()) },
-        Check::required("temp-directory", "running tests", try_writing(&std::env::temp_dir(), "TMPDIR")),
+        Check::required("temp-directory", "running tests", try_temp_dir()),
+        Check::optional(
+            "sockets",
+            "a cluster in this directory",
+            try_sockets(Path::new("."), "name another one with --dir"),
+        ),
+        Check {
+            required: !has_api_port(),
+            ..Check::optional("ports", "the usual ports at a cluster's addresses", try_ports())
+        },
         Check::optional("namespaces", "running container images", namespaces),
         Check::optional("user-ids", "containers with several users", user_ids),
         Check::optional("landlock", "confining programs without namespaces", probe(SandboxFeature::Landlock)),
@@ -103,6 +118,45 @@ fn try_loopback() -> Result<(), String> {
         .map_err(|error| {
             format!("connecting to {LOOPBACK_ADDRESS}: {error}; bring the loopback interface up, and allow all of 127.0.0.0/8")
         })
+}
+
+fn try_temp_dir() -> Result<(), String> {
+    let dir = std::env::temp_dir();
+    try_writing(&dir, "TMPDIR")?;
+    if linux::IS_AVAILABLE { try_sockets(&dir, "set TMPDIR to another directory") } else { Ok(()) }
+}
+
+/// The members of a cluster have Unix sockets in its directory. Some file systems have none, such as a Windows drive in WSL.
+fn try_sockets(dir: &Path, remedy: &str) -> Result<(), String> {
+    linux::require("a cluster of real processes").map_err(|error| error.to_string())?;
+    let bind = || {
+        let scratch = tempfile::tempdir_in(dir)?;
+        // The path of a socket must be short.
+        let opened = File::open(scratch.path())?;
+        UnixListener::bind(format!("/proc/self/fd/{}/socket", opened.as_raw_fd())).map(drop)
+    };
+    let shown = std::path::absolute(dir).unwrap_or_else(|_| dir.to_owned());
+    bind().map_err(|error| format!("creating a Unix socket in {}: {error}; {remedy}", shown.display()))
+}
+
+fn has_api_port() -> bool {
+    Obstacle::of(ports::choose((CLUSTER_ADDRESS, API_PORT).into()).port()).is_none()
+}
+
+fn try_ports() -> Result<(), String> {
+    let conflict = |port: u16| {
+        let cause = match Obstacle::of(port)? {
+            Obstacle::Taken => "another program listens on all addresses",
+            Obstacle::Privileged => "this user may not listen there",
+        };
+        let remedy = match ports::choose((CLUSTER_ADDRESS, port).into()).port() {
+            same if same == port => "its substitutes are taken too; stop one of those programs".to_owned(),
+            substitute => format!("clusters use {substitute}"),
+        };
+        Some(format!("\n  {port}: {cause}; {remedy}"))
+    };
+    let conflicts: String = COMMON_PORTS.into_iter().filter_map(conflict).collect();
+    if conflicts.is_empty() { Ok(()) } else { Err(format!("these ports are not available{conflicts}")) }
 }
 
 fn try_writing(dir: &Path, variable: &str) -> Result<(), String> {

@@ -23,6 +23,7 @@ mod get;
 mod grpc;
 mod history;
 mod image;
+mod link;
 mod logs;
 mod metadata;
 mod node;
@@ -48,30 +49,33 @@ use squall_cluster::own_name;
 use squall_lab::runner::Backend;
 
 use crate::cli::{self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, ToolArgs, not_in_this_build};
+use crate::cluster_selection::{local_cluster, select};
 use crate::context::Context;
 use crate::extension::Extension;
 use crate::failure::{EXIT_USAGE, Failure};
-use crate::output::text;
+use crate::output::{line_error, text};
 
 /// Runs a command.
-pub async fn run(cli: Cli) -> Result<(), Failure> {
+pub async fn run(mut cli: Cli) -> Result<(), Failure> {
     if let Some(name) = linux_command(&cli.command) {
         require_linux(name)?;
     }
+    select(&mut cli)?.iter().for_each(|note| line_error(note));
     let global = &cli.global;
+    let namespace = global.namespace.as_deref();
     match cli.command {
         Command::Bench(args) => tool("bench", global, args).await,
-        Command::Chaos(command) => chaos::run(command, global.namespace.as_deref()).await,
-        Command::Fault(command) => fault::run(command, global.namespace.as_deref()).await,
+        Command::Chaos(command) => chaos::run(global, command).await,
+        Command::Fault(command) => fault::run(command, &local_cluster(global)?.dir, namespace).await,
         Command::Soak(args) => soak::run(args).await,
         Command::Test(args) => tool("test", global, args).await,
         Command::Explore(args) => tool("explore", global, args).await,
         Command::Envtest(args) => tool("envtest", global, args).await,
         Command::Doctor(args) => doctor::run(&args),
         Command::Demo(args) => demo::run(args).await,
-        Command::Ui(args) => ui::run(args).await,
-        Command::Watch(args) => watch::run(global, args).await,
-        Command::Cluster(command) => cluster::run(command, global.namespace.as_deref()).await,
+        Command::Ui(args) => ui::run(global, args).await,
+        Command::Watch(_) => watch::run(global).await,
+        Command::Cluster(command) => cluster::run(command, &local_cluster(global)?, namespace).await,
         Command::Snapshot(command) => snapshot::run(global, command).await,
         Command::Grpc(command) => grpc::run(global, command).await,
         Command::Image(command) => image::run(command),
@@ -79,6 +83,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
         Command::ApiResources(args) => api_resources::run(global, &args).await,
         Command::Version(args) => version::run(global, args).await,
         Command::Config(command) => config::run(global, command),
+        Command::Link { dir } => link::run(&dir),
         Command::Completion { shell } => completion(shell),
         Command::ManPages { dir } => man_pages(&dir),
         Command::Read(command) => read(&Context::find(global).await?, command).await,

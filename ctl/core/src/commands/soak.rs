@@ -3,6 +3,7 @@
 use squall_cluster::{TimingProfile, own_name};
 use squall_lab::runner::{self, Observer, RunOptions};
 use squall_lab::soak::{self, Length, Plan, Report};
+use squall_referee::verdict::Outcome;
 
 use super::chaos::print_note;
 use crate::cli::SoakArgs;
@@ -44,7 +45,8 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
             options.cancel.cancel();
             wait_for_finish(&mut running, &mut interruption).await?
         }
-    }?;
+    };
+    let record = record.map_err(Failure::of_unfinished_run)?;
     let report = Report::from_record(&plan, &record);
     if !report.violations.is_empty() {
         line_error(&format!("the logs of the cluster are in {}", dir.keep().join("cluster/logs").display()));
@@ -52,9 +54,9 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
     if args.output.is_some() {
         line(&serde_json::to_string_pretty(&report).map_err(Failure::error)?);
     } else {
-        print(&report);
+        print(&report, record.verdict.outcome);
     }
-    Failure::all(report.violations.into_iter().map(Failure::error).collect())
+    Failure::of_run(record.verdict.outcome, report.violations)
 }
 
 /// Waits for a cancelled soak test to finish. A signal aborts the wait.
@@ -75,11 +77,15 @@ fn reproduce_command(plan: &Plan) -> String {
     format!("{name} soak --seed {seed} {length} --writers {writers} --readers {readers} --watchers {watchers}")
 }
 
-fn print(report: &Report) {
+fn print(report: &Report, outcome: Outcome) {
     let faults: u64 = report.faults.iter().map(|(_, count)| count).sum();
     let kinds: Vec<String> = report.faults.iter().map(|(fault, count)| format!("{fault} {count}")).collect();
     let count = |count: u64| with_thousands_separators(usize::try_from(count).unwrap_or(usize::MAX));
-    line(if report.violations.is_empty() { "HELD" } else { "BROKEN" });
+    line(match outcome {
+        Outcome::Pass | Outcome::Degraded => "HELD",
+        Outcome::Inconclusive => "INCONCLUSIVE",
+        Outcome::Fail => "BROKEN",
+    });
     line(&format!("  {} faults in {:.0} s: {}", faults, report.seconds, kinds.join(", ")));
     line(&format!(
         "  {} writes acknowledged, {} without a response and read back",

@@ -5,23 +5,37 @@ use std::path::Path;
 use squall_cluster::{Cluster, Lifetime, wait_until_ready};
 use squall_ui::{RecordedLoad, Ui};
 
-use crate::cli::UiArgs;
+use crate::cli::{Global, UiArgs};
+use crate::cluster_selection::local_cluster;
 use crate::commands::chaos::REPLAY_START_TIMEOUT;
-use crate::context::cluster_dir;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::line;
 
+/// What the page shows.
+#[derive(Clone, Copy)]
+pub enum Source<'a> {
+    Journal(&'a Path),
+    ClusterDir(&'a Path),
+}
+
+/// Runs the command.
+pub async fn run(global: &Global, args: UiArgs) -> Result<(), Failure> {
+    match &args.journal {
+        Some(journal) => serve(Source::Journal(journal), &args).await,
+        None => serve(Source::ClusterDir(&local_cluster(global)?.dir), &args).await,
+    }
+}
+
 /// Serves the page until interrupted.
-pub async fn run(args: UiArgs) -> Result<(), Failure> {
+pub async fn serve(source: Source<'_>, args: &UiArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let scratch = tempfile::tempdir().map_err(Failure::error)?;
     let replay_dir = scratch.path().join("replay");
     let served = async {
-        let requests = args.journal.as_deref().map(RecordedLoad::read).transpose()?.flatten();
-        let cluster = match &args.journal {
-            Some(journal) => replay(journal, &replay_dir).await?,
-            None => Cluster::open(&cluster_dir(&args.dir)?, Lifetime::Detached)?,
+        let (requests, cluster) = match source {
+            Source::Journal(journal) => (RecordedLoad::read(journal)?, replay(journal, &replay_dir).await?),
+            Source::ClusterDir(dir) => (None, Cluster::open(dir, Lifetime::Detached)?),
         };
         let mut ui = Ui::open(cluster, args.port).await?.with_requests(requests);
         let shared = match args.share {

@@ -5,26 +5,26 @@ use std::io::IsTerminal;
 use squall_cluster::{Cluster, Lifetime, own_name};
 use squall_ui::terminal;
 
-use crate::cli::{Global, WatchArgs};
-use crate::context::{Context, cluster_dir};
+use crate::cli::Global;
+use crate::cluster_selection::local_cluster;
+use crate::context::Context;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 
 /// Shows a cluster until the user quits: either the local cluster in a directory, or an external cluster from the
 /// kubeconfig.
-pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
+pub async fn run(global: &Global) -> Result<(), Failure> {
     if !std::io::stdout().is_terminal() {
         return Err(Failure::error(format!(
             "standard output is not a terminal; in a script, use \"{} get --watch -o json\"",
             own_name()
         )));
     }
-    let dir = cluster_dir(&args.dir)?;
     // A local cluster takes precedence over `KUBECONFIG`, which may be set for other programs.
-    let has_flags = global.kubeconfig.is_some() || !global.connection.to_args().is_empty();
-    let uses_kubeconfig = args.dir.dir.is_none() && (has_flags || !Cluster::exists(&dir));
+    let local = local_cluster(global);
+    let is_local = local.as_ref().is_ok_and(|local| local.is_named || Cluster::exists(&local.dir));
     let external =
-        if uses_kubeconfig { Some(Context::find(global).await?).filter(|context| context.is_external) } else { None };
+        if is_local { None } else { Some(Context::find(global).await?).filter(|context| context.is_external) };
     if let Some(context) = external {
         let mut interruption = Interruption::listen()?;
         let namespace = context.namespace.as_str();
@@ -34,7 +34,7 @@ pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
             _ = interruption.wait() => Ok(()),
         };
     }
-    let cluster = Cluster::open(&dir, Lifetime::Detached)?;
+    let cluster = Cluster::open(&local?.dir, Lifetime::Detached)?;
     let mut interruption = Interruption::listen()?;
     // The terminal is restored in both cases: when the user quits, and when a signal cancels the view.
     tokio::select! {

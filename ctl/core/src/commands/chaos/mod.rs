@@ -30,20 +30,20 @@ use squall_cluster::{Cluster, Lifetime};
 use squall_lab::runner::by_hand;
 use squall_lab::scenario::{Scenario, built_in};
 
-use crate::cli::{ChaosCommand, ChaosListArgs, JudgeArgs};
-use crate::context::cluster_dir;
+use crate::cli::{ChaosCommand, ChaosListArgs, Global, JudgeArgs};
+use crate::cluster_selection::local_cluster;
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{line, print_cells};
 
 /// Runs a command.
-pub async fn run(command: ChaosCommand, namespace: Option<&str>) -> Result<(), Failure> {
+pub async fn run(global: &Global, command: ChaosCommand) -> Result<(), Failure> {
     match command {
         ChaosCommand::List(args) => list(&args),
         ChaosCommand::Explain { scenario } => explain(&scenario).map_err(usage_error),
         ChaosCommand::Run(args) => run::run(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
-        ChaosCommand::Sweep(args) => sweep::run(&args, namespace).await,
-        ChaosCommand::Judge(args) => judge(&args),
+        ChaosCommand::Sweep(args) => sweep::run(&args, global.namespace.as_deref()).await,
+        ChaosCommand::Judge(args) => judge(&args, &local_cluster(global)?.dir),
         ChaosCommand::Merge(args) => merge::merge(&args),
         ChaosCommand::Replay(args) => replay::replay(args).await,
     }
@@ -106,10 +106,9 @@ fn explain(name_or_path: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-fn judge(args: &JudgeArgs) -> Result<(), Failure> {
+fn judge(args: &JudgeArgs, dir: &Path) -> Result<(), Failure> {
     outputs::check(&args.outputs).map_err(usage_error)?;
-    let cluster =
-        Cluster::open(&cluster_dir(&args.dir)?, Lifetime::Detached).map_err(|error| usage_error(error.into()))?;
+    let cluster = Cluster::open(dir, Lifetime::Detached).map_err(|error| usage_error(error.into()))?;
     let mut results = outputs::Results::new(&args.outputs, args.output);
     match by_hand::judge(&cluster) {
         Ok(record) => results.print_and_add(record),

@@ -17,7 +17,7 @@ use super::job::{JOURNAL, Log, keep, print_note};
 use super::outputs::{self, Results};
 use super::sweeper::{CellRun, Sweeper};
 use super::usage_error;
-use crate::cli::{DirArgs, SweepArgs, UiArgs};
+use crate::cli::{SweepArgs, UiArgs};
 use crate::commands::ui;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -121,7 +121,7 @@ async fn report_cell(id: &str, CellRun { finding, record, dir }: CellRun, args: 
     results.print_and_add(record);
     let runs = results.write()?;
     if args.ui {
-        ui::run(UiArgs { journal: Some(journal), revision, port: 0, share: None, dir: DirArgs { dir: None } }).await?;
+        ui::serve(ui::Source::Journal(&journal), &UiArgs { journal: None, revision, port: 0, share: None }).await?;
     }
     outputs::verdict(&runs)
 }

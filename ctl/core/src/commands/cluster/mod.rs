@@ -20,13 +20,13 @@ use squall_cluster::{
 };
 use squall_lab::faults::manual_log::FaultLog;
 use squall_platform::time::Instant;
+use squall_server::ports;
 
 use super::fault::warn;
 use crate::cli::{
-    AddArgs, CertificatesArgs, ClusterCommand, DirArgs, DownArgs, LogsArgs, MemberRole, RemoveArgs, TopologyArgs,
-    UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DownArgs, LogsArgs, MemberRole, RemoveArgs, TopologyArgs, UpArgs,
 };
-use crate::context::{cluster_dir, other_kubeconfig};
+use crate::cluster_selection::{LocalCluster, other_kubeconfig};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
@@ -42,38 +42,43 @@ const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs a command.
-pub async fn run(command: ClusterCommand, namespace: Option<&str>) -> Result<(), Failure> {
+pub async fn run(command: ClusterCommand, selected: &LocalCluster, namespace: Option<&str>) -> Result<(), Failure> {
+    let dir = selected.dir.as_path();
     match command {
-        ClusterCommand::Up(args) => up(args).await,
-        ClusterCommand::Status(args) => status::status(args).await,
-        ClusterCommand::Check(args) => check(&args).await,
-        ClusterCommand::Metrics(args) => metrics(&args).await,
-        ClusterCommand::Kill(args) => signals::send(Signal::Kill, &args, namespace).await,
-        ClusterCommand::Stop(args) => signals::send(Signal::Stop, &args, namespace).await,
-        ClusterCommand::Pause(args) => signals::send(Signal::Pause, &args, namespace).await,
-        ClusterCommand::Resume(args) => signals::send(Signal::Resume, &args, namespace).await,
-        ClusterCommand::Restart(args) => signals::send(Signal::Restart, &args, namespace).await,
-        ClusterCommand::Add(args) => add(&args).await,
-        ClusterCommand::Remove(args) => remove(&args).await,
-        ClusterCommand::Logs(args) => logs(&args),
+        ClusterCommand::Up(args) => up(args, selected).await,
+        ClusterCommand::Status(args) => status::status(args, dir).await,
+        ClusterCommand::Check => check(dir).await,
+        ClusterCommand::Metrics(args) => metrics(&args, dir).await,
+        ClusterCommand::Kill(args) => signals::send(Signal::Kill, &args, dir, namespace).await,
+        ClusterCommand::Stop(args) => signals::send(Signal::Stop, &args, dir, namespace).await,
+        ClusterCommand::Pause(args) => signals::send(Signal::Pause, &args, dir, namespace).await,
+        ClusterCommand::Resume(args) => signals::send(Signal::Resume, &args, dir, namespace).await,
+        ClusterCommand::Restart(args) => signals::send(Signal::Restart, &args, dir, namespace).await,
+        ClusterCommand::Add(args) => add(&args, dir).await,
+        ClusterCommand::Remove(args) => remove(&args, dir).await,
+        ClusterCommand::Logs(args) => logs(&args, dir),
+        ClusterCommand::Address { address } => {
+            line(&ports::locate(address).to_string());
+            Ok(())
+        }
         ClusterCommand::Certificates(args) => certificates(&args),
         ClusterCommand::Plan(args) => hosts::plan(&args),
         ClusterCommand::Join(args) => hosts::join(&args).await,
         ClusterCommand::Leave(args) => hosts::leave(&args).await,
-        ClusterCommand::Down(args) => down(&args),
+        ClusterCommand::Down(args) => down(&args, selected),
     }
 }
 
-fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
+fn open(dir: &Path) -> Result<Cluster, Failure> {
     // Members started by these commands keep running after the command exits.
-    Ok(Cluster::open(&cluster_dir(dir)?, Lifetime::Detached)?)
+    Ok(Cluster::open(dir, Lifetime::Detached)?)
 }
 
-async fn up(args: UpArgs) -> Result<(), Failure> {
+async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
     let start = Instant::now();
     let mut interruption = Interruption::listen()?;
-    let is_new = !Cluster::exists(&cluster_dir(&args.dir)?);
-    let mut cluster = find_or_create(&args)?;
+    let is_new = !Cluster::exists(&selected.dir);
+    let mut cluster = find_or_create(&args, &selected.dir)?;
     let started = cluster.start_all()?;
     let log = FaultLog::of(cluster.dir());
     let logged = if started == cluster.members() {
@@ -102,7 +107,7 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
         }
     };
     if !failed.is_empty() {
-        let hint = repair_hint(&args.dir, &failed);
+        let hint = repair_hint(selected, &failed);
         if args.detach {
             return Err(Failure::error(hint));
         }
@@ -149,7 +154,7 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
 
 /// Returns notes about behavior that may surprise the user.
 fn notices(cluster: &Cluster) -> Vec<String> {
-    let other = other_kubeconfig(cluster).map(|other| {
+    let other = other_kubeconfig(cluster.dir()).map(|other| {
         format!(
             "note: KUBECONFIG points to another cluster ({}); commands like get will use that cluster",
             other.display()
@@ -160,12 +165,26 @@ fn notices(cluster: &Cluster) -> Vec<String> {
          as in http://EXTERNAL-IP:40080"
             .to_owned()
     });
-    other.into_iter().chain(low_ports).collect()
+    other.into_iter().chain(low_ports).chain(taken_ports(cluster)).collect()
+}
+
+/// Says which ports to use in place of those that other programs have.
+fn taken_ports(cluster: &Cluster) -> Option<String> {
+    let substitutes = cluster.substitute_ports();
+    let list: Vec<String> = substitutes.iter().map(|(port, used)| format!("{port} becomes {used}")).collect();
+    (!list.is_empty()).then(|| {
+        format!(
+            "note: other programs listen on some ports, so these are remapped at the cluster's addresses: {}. The API is \
+             at {}",
+            list.join(", "),
+            cluster.server()
+        )
+    })
 }
 
 /// Describes the members that exited unexpectedly, and the commands that repair the cluster.
-fn repair_hint(dir: &DirArgs, failed: &[Failed]) -> String {
-    let dir_flag = dir.dir.as_ref().map(|dir| format!(" --dir {}", dir.display())).unwrap_or_default();
+fn repair_hint(selected: &LocalCluster, failed: &[Failed]) -> String {
+    let dir_flag = if selected.is_named { format!(" --dir {}", selected.dir.display()) } else { String::new() };
     let name = own_name();
     let mut lines: Vec<String> = failed.iter().map(|failed| failed.reason.clone()).collect();
     lines.push("The other members are still running. Repair the cluster with:".to_owned());
@@ -181,9 +200,8 @@ fn repair_hint(dir: &DirArgs, failed: &[Failed]) -> String {
 }
 
 /// Opens the cluster in the directory, or creates it. Fails if an existing cluster's options differ from the flags.
-fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
+fn find_or_create(args: &UpArgs, dir: &Path) -> Result<Cluster, Failure> {
     let lifetime = if args.detach { Lifetime::Detached } else { Lifetime::Attached };
-    let dir = &cluster_dir(&args.dir)?;
     let expected = options_from_topology(&args.topology)?;
     let orphans = stop_orphans_of(dir)?;
     if orphans > 0 {
@@ -276,8 +294,8 @@ fn certificates(args: &CertificatesArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn metrics(args: &LogsArgs) -> Result<(), Failure> {
-    let cluster = open(&args.dir)?;
+async fn metrics(args: &LogsArgs, dir: &Path) -> Result<(), Failure> {
+    let cluster = open(dir)?;
     let member: MemberName = args.member.parse().map_err(Failure::error)?;
     if member.role != Role::Apiserver || !cluster.members().contains(&member) {
         return Err(Failure::error(format!("this cluster has no apiserver {member}")));
@@ -287,9 +305,9 @@ async fn metrics(args: &LogsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn add(args: &AddArgs) -> Result<(), Failure> {
+async fn add(args: &AddArgs, dir: &Path) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    let mut cluster = open(&args.dir)?;
+    let mut cluster = open(dir)?;
     let before = cluster.members();
     let added = match args.role {
         MemberRole::Node => {
@@ -308,14 +326,14 @@ async fn add(args: &AddArgs) -> Result<(), Failure> {
     };
     let added = match added {
         Ok(added) => added,
-        Err(signal) => return Err(interrupted_add(&args.dir, &before, signal)?),
+        Err(signal) => return Err(interrupted_add(dir, &before, signal)?),
     };
     line(&format!("{added} added: it has caught up and is a voter"));
     Ok(())
 }
 
 /// Describes the state after an interrupted `cluster add`, and how to clean it up.
-fn interrupted_add(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result<Failure, Failure> {
+fn interrupted_add(dir: &Path, before: &[MemberName], signal: &str) -> Result<Failure, Failure> {
     let new = open(dir)?.members().into_iter().find(|member| !before.contains(member));
     Ok(Failure::error(match new {
         Some(new) => format!(
@@ -326,8 +344,8 @@ fn interrupted_add(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result
     }))
 }
 
-async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
-    let mut cluster = open(&args.dir)?;
+async fn remove(args: &RemoveArgs, dir: &Path) -> Result<(), Failure> {
+    let mut cluster = open(dir)?;
     let before = cluster.members();
     match args.member.strip_prefix("node-").and_then(|index| index.parse().ok()) {
         Some(index) => cluster.remove_node(index).await?,
@@ -343,8 +361,8 @@ async fn remove(args: &RemoveArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn logs(args: &LogsArgs) -> Result<(), Failure> {
-    let cluster = open(&args.dir)?;
+fn logs(args: &LogsArgs, dir: &Path) -> Result<(), Failure> {
+    let cluster = open(dir)?;
     for member in cluster.named(&args.member)? {
         let path = cluster.log(member);
         let unreadable = |error: io::Error| Failure::error(format!("reading {}: {error}", path.display()));
@@ -360,28 +378,27 @@ fn logs(args: &LogsArgs) -> Result<(), Failure> {
 ///
 /// If the directory is missing or damaged, this function stops the processes that were running in the directory. It
 /// then returns `None` if it stopped any and the cluster no longer exists. Otherwise, it fails.
-fn open_for_shutdown(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
+fn open_for_shutdown(dir: &Path) -> Result<Option<Cluster>, Failure> {
     let failure = match open(dir) {
         Ok(cluster) => return Ok(Some(cluster)),
         Err(failure) => failure,
     };
-    let dir = cluster_dir(dir)?;
-    let stopped = stop_all_in(&dir)?;
+    let stopped = stop_all_in(dir)?;
     if stopped > 0 {
         line_error(&format!("stopped {stopped} processes that were running in {}", dir.display()));
     }
-    if stopped > 0 && !Cluster::exists(&dir) { Ok(None) } else { Err(failure) }
+    if stopped > 0 && !Cluster::exists(dir) { Ok(None) } else { Err(failure) }
 }
 
-fn down(args: &DownArgs) -> Result<(), Failure> {
-    let dir = cluster_dir(&args.dir)?;
-    if args.delete && args.dir.dir.is_none() && dir != Path::new(DIR) {
+fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
+    let dir = &selected.dir;
+    if args.delete && !selected.is_named && dir != Path::new(DIR) {
         let message =
             format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", dir.display());
         return Err(Failure::error(message));
     }
     let dir = dir.display();
-    let Some(mut cluster) = open_for_shutdown(&args.dir)? else { return Ok(()) };
+    let Some(mut cluster) = open_for_shutdown(&selected.dir)? else { return Ok(()) };
     if !args.delete {
         cluster.down()?;
         line("all members have stopped");
@@ -397,7 +414,7 @@ fn down(args: &DownArgs) -> Result<(), Failure> {
 }
 
 /// Compares the apiservers at the newest revision that all of them have reached.
-async fn check(dir: &DirArgs) -> Result<(), Failure> {
+async fn check(dir: &Path) -> Result<(), Failure> {
     let client = open(dir)?.client()?.with_deadline(STATUS_TIMEOUT);
     match compare(&client).await.map_err(Failure::error)? {
         Comparison::Same { revision, hash, members } => {

@@ -1,11 +1,13 @@
 //! `squall cluster kill` and the like. They take the same victims as the faults.
 
+use std::path::Path;
+
 use squall_cluster::{Cluster, MemberName, ProcessState};
 use squall_lab::faults::manual_log::FaultLog;
 use squall_lab::faults::{Commands, Fault, FaultContext, Target, Victim};
 use tokio::sync::Mutex;
 
-use crate::cli::{DirArgs, FaultFlags, MemberArgs};
+use crate::cli::{FaultFlags, MemberArgs};
 use crate::commands::fault;
 use crate::failure::Failure;
 use crate::output::line;
@@ -20,9 +22,9 @@ pub enum Signal {
 }
 
 /// Resolves all victims, and only then signals each of them.
-pub async fn send(signal: Signal, args: &MemberArgs, namespace: Option<&str>) -> Result<(), Failure> {
+pub async fn send(signal: Signal, args: &MemberArgs, dir: &Path, namespace: Option<&str>) -> Result<(), Failure> {
     let namespace = namespace.unwrap_or("default");
-    let mut cluster = Mutex::new(super::open(&args.dir)?);
+    let mut cluster = Mutex::new(super::open(dir)?);
     let (mut members, mut faults) = (Vec::new(), Vec::new());
     for name in &args.members {
         match (name.parse().map_err(Failure::error)?, signal) {
@@ -47,8 +49,8 @@ pub async fn send(signal: Signal, args: &MemberArgs, namespace: Option<&str>) ->
     let mut failures = Vec::new();
     // Pods come first, because finding them needs the control plane.
     for fault in faults {
-        let flags = FaultFlags { name: None, duration: None, dir: DirArgs { dir: args.dir.dir.clone() } };
-        failures.extend(fault::inject(&fault, flags, namespace).await.err());
+        let flags = FaultFlags { name: None, duration: None };
+        failures.extend(fault::inject(&fault, flags, dir, namespace).await.err());
     }
     failures.extend(members.into_iter().filter_map(|member| send_to(cluster.get_mut(), member, signal).err()));
     Failure::all(failures)

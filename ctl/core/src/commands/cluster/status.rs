@@ -1,5 +1,7 @@
 //! `squall cluster status`: shows every member with its role, its lag and its memory usage.
 
+use std::path::Path;
+
 use serde_json::json;
 use squall_cluster::MemberReport;
 use squall_lab::faults::manual::active_faults;
@@ -14,8 +16,8 @@ const HEADINGS: [&str; 11] =
     ["MEMBER", "STATE", "PID", "MEMORY", "ROLE", "READY", "TERM", "APPLIED", "LAG", "REVISION", "HASH"];
 
 /// Shows the status of every member and the active faults.
-pub async fn status(args: StatusArgs) -> Result<(), Failure> {
-    let cluster = open(&args.dir)?;
+pub async fn status(args: StatusArgs, dir: &Path) -> Result<(), Failure> {
+    let cluster = open(dir)?;
     let rows = cluster.member_reports(&cluster.client()?).await;
     let faults = active_faults(&cluster).await;
     if args.output.is_some() {

@@ -2,6 +2,7 @@
 
 mod follower;
 
+use std::path::Path;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -14,36 +15,35 @@ use squall_lab::faults::manual_log::FaultLog;
 use squall_lab::faults::{Commands, Fault, FaultContext};
 use tokio::sync::Mutex;
 
-use crate::cli::{DirArgs, ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
-use crate::context::cluster_dir;
+use crate::cli::{ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, print_cells, text};
 
 /// Runs a command.
-pub async fn run(command: FaultCommand, namespace: Option<&str>) -> Result<(), Failure> {
+pub async fn run(command: FaultCommand, dir: &Path, namespace: Option<&str>) -> Result<(), Failure> {
     let namespace = namespace.unwrap_or("default");
     match command {
-        FaultCommand::Inject(InjectArgs { fault, flags }) => inject(&fault, flags, namespace).await,
+        FaultCommand::Inject(InjectArgs { fault, flags }) => inject(&fault, flags, dir, namespace).await,
         FaultCommand::Disk(args) => {
             let InjectArgs { fault, flags } = args.into();
-            inject(&fault, flags, namespace).await
+            inject(&fault, flags, dir, namespace).await
         }
-        FaultCommand::Apply(args) => apply(&args, namespace).await,
+        FaultCommand::Apply(args) => apply(&args, dir, namespace).await,
         FaultCommand::Follow { fault, flags } => {
-            inject_here(&serde_json::from_str(&fault).map_err(Failure::error)?, flags, namespace).await
+            inject_here(&serde_json::from_str(&fault).map_err(Failure::error)?, flags, dir, namespace).await
         }
-        FaultCommand::List(args) => list(&args).await,
-        FaultCommand::Heal(args) => heal(&args).await,
+        FaultCommand::List(args) => list(&args, dir).await,
+        FaultCommand::Heal(args) => heal(&args, dir).await,
     }
 }
 
-fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
+fn open(dir: &Path) -> Result<Cluster, Failure> {
     // Members restarted by these commands keep running after the command exits.
-    Ok(Cluster::open(&cluster_dir(dir)?, Lifetime::Detached)?)
+    Ok(Cluster::open(dir, Lifetime::Detached)?)
 }
 
-async fn apply(args: &ExperimentArgs, namespace: &str) -> Result<(), Failure> {
+async fn apply(args: &ExperimentArgs, dir: &Path, namespace: &str) -> Result<(), Failure> {
     let experiments =
         chaos_mesh::read(&args.filename).map_err(|problem| Failure::error(problem).with_code(EXIT_USAGE))?;
     if args.dry_run {
@@ -55,22 +55,22 @@ async fn apply(args: &ExperimentArgs, namespace: &str) -> Result<(), Failure> {
     }
     let injections = experiments.iter().map(|Experiment { name, fault, duration }| {
         let name = Some(name.clone()).filter(|name| !name.is_empty());
-        inject(fault, FaultFlags { name, duration: *duration, dir: DirArgs { dir: args.dir.dir.clone() } }, namespace)
+        inject(fault, FaultFlags { name, duration: *duration }, dir, namespace)
     });
     Failure::all(join_all(injections).await.into_iter().filter_map(Result::err).collect())
 }
 
 /// Injects a fault, and heals it if it has a duration.
-pub async fn inject(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
+pub async fn inject(fault: &Fault, flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
     fault.check().map_err(|problem| Failure::usage("fault", &problem))?;
     if fault.follows_pods() && flags.duration.is_none() {
-        return follower::start(fault, &flags, namespace).await;
+        return follower::start(fault, &flags, dir, namespace).await;
     }
-    inject_here(fault, flags, namespace).await
+    inject_here(fault, flags, dir, namespace).await
 }
 
-async fn inject_here(fault: &Fault, flags: FaultFlags, namespace: &str) -> Result<(), Failure> {
-    let cluster = open(&flags.dir)?;
+async fn inject_here(fault: &Fault, flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
+    let cluster = open(dir)?;
     let before = manual::active_faults(&cluster).await;
     let name = flags.name.unwrap_or_else(|| manual::unused_name(&cluster, fault, &before));
     // A link proxy knows a client only by the addresses in this kubeconfig.
@@ -107,7 +107,7 @@ async fn inject_here(fault: &Fault, flags: FaultFlags, namespace: &str) -> Resul
     let end = async {
         tokio::select! {
             _ = tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interruption.wait()) => {}
-            () = follower::healed(&flags.dir, &id), if fault.follows_pods() => is_healed = true,
+            () = follower::healed(dir, &id), if fault.follows_pods() => is_healed = true,
         }
     };
     active.poll_during(&target, end).await;
@@ -125,8 +125,8 @@ async fn inject_here(fault: &Fault, flags: FaultFlags, namespace: &str) -> Resul
     Ok(())
 }
 
-async fn list(args: &FaultListArgs) -> Result<(), Failure> {
-    let found = manual::active_faults(&open(&args.dir)?).await;
+async fn list(args: &FaultListArgs, dir: &Path) -> Result<(), Failure> {
+    let found = manual::active_faults(&open(dir)?).await;
     if args.output.is_some() {
         line(&serde_json::to_string_pretty(&found).map_err(Failure::error)?);
         return Ok(());
@@ -144,8 +144,8 @@ async fn list(args: &FaultListArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn heal(args: &HealArgs) -> Result<(), Failure> {
-    let mut cluster = open(&args.dir)?;
+async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
+    let mut cluster = open(dir)?;
     let healed = manual::heal(&mut cluster, args.name.as_deref()).await;
     if healed.is_empty()
         && let Some(name) = &args.name
