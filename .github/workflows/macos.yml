@@ -15,6 +15,8 @@ jobs:
       - uses: actions/checkout@v7
       - uses: azure/setup-helm@v5
         with: {version: v3.17.3}
+      - run: ./check cluster
+      - run: echo "RUSTC_WORKSPACE_WRAPPER=$PWD/tests/compile" >>"$GITHUB_ENV"
       # These crates call the system directly.
       - run: cargo test --locked -p squall-entropy -p squall-fork
       - run: cargo test --locked --test rules

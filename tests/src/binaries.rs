@@ -7,9 +7,12 @@ use std::process::Command;
 use std::sync::LazyLock;
 
 use anyhow::{Context, anyhow, ensure};
+use squall_cluster::Programs;
 
 /// `./check` sets this variable after it has built the binaries itself.
-const BUILT_VARIABLE: &str = "SQUALL_BUILT";
+pub const BUILT_VARIABLE: &str = "SQUALL_BUILT";
+/// `./check cluster` sets this variable to a directory with links to `squall-lite`, which then plays every component.
+const LINKS_VARIABLE: &str = "SQUALL_LINKS";
 
 /// Returns the directory of the binaries. The first call in a process brings them up to date.
 pub fn directory() -> anyhow::Result<&'static Path> {
@@ -18,6 +21,10 @@ pub fn directory() -> anyhow::Result<&'static Path> {
 }
 
 fn build() -> anyhow::Result<PathBuf> {
+    if let Some(links) = std::env::var_os(LINKS_VARIABLE).map(PathBuf::from) {
+        Programs::are_in(&links);
+        return Ok(links);
+    }
     // A test binary is in `TARGET/PROFILE/deps`.
     let test_binary = std::env::current_exe().context("locating the test binary")?;
     let directory = test_binary.ancestors().nth(2).context("the test binary is not in Cargo's target directory")?;

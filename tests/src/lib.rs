@@ -11,6 +11,7 @@ pub mod manifests;
 pub mod markdown;
 pub mod modules;
 pub mod mutants;
+pub mod own_network;
 pub mod page;
 pub mod processes;
 pub mod raw;
@@ -19,6 +20,7 @@ mod rest;
 pub mod rule_case;
 pub mod runs;
 pub mod transcript;
+pub mod walkthrough;
 mod webhook;
 
 pub use ctl::{Ctl, Output};

@@ -89,6 +89,8 @@ pub fn masked(text: &str) -> anyhow::Result<String> {
         (r"[0-9]{4}-[0-9]{2}-[0-9]{2}[T ][0-9:.]+(Z|[ ][+-][0-9]{4})?", "TIME"),
         (r"\b[A-Z][a-z]{2}, [0-9]{2} [A-Z][a-z]{2} [0-9]{4} [0-9:]{8} [+-][0-9]{4}", "TIME"),
         (r"\b127\.[0-9]+\.[0-9]+\.[0-9]+\b", "ADDRESS"),
+        // Another program on this machine may have the port.
+        (r"(listens on ADDRESS):48080", "$1:8080"),
         (r"\b3[0-9]{4}/TCP", "NODEPORT/TCP"),
         (r"-[bcdfghjklmnpqrstvwxz2456789]{5}\b", "-SUFFIX"),
         (r#"(resourceVersion"?: )"[0-9]+""#, "${1}VERSION"),

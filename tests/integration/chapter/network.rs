@@ -76,7 +76,7 @@ async fn members_lose_their_links() -> Result<()> {
     ctl.succeed("fault cut node-0 node-1 --reset").await?;
     let service = ctl.succeed("get service kubia -o jsonpath={.spec.clusterIP}:8080").await?.stdout;
     let crossed = wait_for("a request from one node to the other", || async {
-        let _connection = tokio::net::TcpStream::connect(service.trim()).await;
+        let _connection = squall_server::ports::connect(service.trim().parse().unwrap()).await;
         let list = ctl.succeed("fault list").await.map_err(|error| error.to_string())?.stdout;
         holds(list.contains("connections broken off"), list)
     });

@@ -54,7 +54,7 @@ arms:
 }
 
 #[tokio::test]
-async fn result_depends_on_the_outage_and_on_the_request() {
+async fn simulated_result_depends_on_the_outage_and_on_the_request() {
     for (fault, duration, step, flags, expected) in [
         (REFUSE, "2s", BEFORE_READ, "", HALF_DONE),
         (REFUSE, "2s", BEFORE_WRITE, "", HALF_DONE),

@@ -147,7 +147,7 @@ async fn cluster_identity_follows_a_moved_directory() {
     assert!(copy.success());
     let output = ctl.run("cluster up --detach --dir copied").await.unwrap();
     assert_eq!(output.code, 1, "{output:?}");
-    assert!(output.stderr.contains("Address already in use"), "{output:?}");
+    assert!(output.stderr.contains("are in use by another cluster"), "{output:?}");
     ctl.succeed("cluster down --delete --dir copied").await.unwrap();
 
     assert_eq!(processes_in(&moved).len(), before.len());

@@ -14,4 +14,5 @@ mod repeated_requests;
 mod resources;
 mod resumed_watch;
 mod shared_address;
+mod shared_machine;
 mod snapshots;

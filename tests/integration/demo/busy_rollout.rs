@@ -2,8 +2,6 @@
 
 use squall_tests::Ctl;
 
-use crate::SERIAL;
-
 const SCENARIO: &str = r#"
 name: busy
 title: A slow client changes a Deployment during its rollout
@@ -19,8 +17,7 @@ arms:
 "#;
 
 #[tokio::test]
-async fn status_writes_do_not_make_a_command_fail() {
-    let _serial = SERIAL.lock().await;
+async fn simulated_status_writes_do_not_make_a_command_fail() {
     let dir = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
     for (command, effect) in [

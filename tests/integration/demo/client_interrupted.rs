@@ -31,7 +31,7 @@ async fn client_interrupted_scenario_passes_and_writes_reports() {
 }
 
 #[tokio::test]
-async fn report_leads_with_both_results() {
+async fn simulated_report_leads_with_both_results() {
     let dir = tempfile::tempdir().unwrap();
     let output =
         Ctl::in_dir(dir.path()).unwrap().succeed("chaos run client-interrupted --backend simulation").await.unwrap();

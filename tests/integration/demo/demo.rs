@@ -40,8 +40,7 @@ async fn demo_passes_and_reports_its_figures() {
 
 /// On a busy machine, the standby can take several times as long as usual to take over.
 #[tokio::test]
-async fn slow_takeover_loses_no_request() {
-    let _serial = SERIAL.lock().await;
+async fn simulated_slow_takeover_loses_no_request() {
     let pause = "  - {fault: {pause: controller-standby}, for: 3500ms}\n  - ctl: set image";
     let scenario = include_str!("../../../crates/lab/lab/src/demo/demo.yaml")
         .replace("../careful", "careful")

@@ -1,9 +1,12 @@
-//! Tests what a new user runs first, on real processes.
+//! Tests what a new user runs first, on real processes and in a simulation. `./check cluster` runs this suite and
+//! `chapter` on the binary of `cargo run`.
 
 mod busy_rollout;
 mod client_interrupted;
 mod demo;
 mod lite;
+mod readme;
+mod simulated;
 
 use tokio::sync::Mutex;
 

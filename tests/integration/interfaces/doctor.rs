@@ -1,9 +1,10 @@
 //! Tests `squall doctor` on this host, and inside a user namespace that denies further ones.
 
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::Value;
-use squall_tests::{Scratch, require};
+use squall_tests::{Ctl, Scratch, require};
 
 #[tokio::test]
 async fn only_a_missing_required_feature_is_a_failure() {
@@ -42,4 +43,10 @@ fn printed_remedy_enables_namespaces() {
     let text = String::from_utf8_lossy(&output.stdout);
     let states: Vec<_> = text.lines().filter_map(|line| line.split_whitespace().nth(1)).collect();
     assert_eq!(states, ["no", "yes"], "{output:?}");
+}
+
+#[tokio::test]
+async fn directory_without_sockets_is_reported() {
+    let output = Ctl::in_dir(Path::new("/proc")).unwrap().succeed("doctor").await.unwrap();
+    assert!(output.stdout.contains("creating a Unix socket in /proc") && output.stdout.contains("--dir"), "{output:?}");
 }

@@ -1,104 +1,11 @@
-//! Runs the commands of the README and of some guides exactly as printed, in order and in one directory.
+//! Runs the commands of some guides, and those of the README as an unprivileged user. The suite `demo` runs the README as
+//! the current user.
 
-#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
-
-use std::fs;
-use std::os::unix::fs::{PermissionsExt, chown};
-use std::path::{Path, PathBuf};
-use std::process::Stdio;
-
-use squall_tests::page::Page;
-use squall_tests::transcript::masked;
-use squall_tests::{Scratch, holds, require, wait_for};
-use tokio::process::Command;
+use squall_tests::require;
+use squall_tests::walkthrough::{check_page, in_repository};
 
 /// The UID of the user `nobody`, which exists on every machine.
 const NOBODY_UID: u32 = 65_534;
-
-/// The programs that keep running, each in a terminal of its own.
-const SERVERS: [&str; 3] = ["apiserver", "controller-manager", "kubelet-sim"];
-/// The files of the repository that the pages use.
-const EXAMPLES: [&str; 2] = ["examples/chapter/kubia-rc-and-service-v1.yaml", "examples/grpc/create_and_watch.py"];
-
-fn in_repository(path: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(path)
-}
-
-/// Returns whether the printed lines match the expected lines, where `...` matches any number of lines.
-fn lines_match(expected: &[&str], printed: &[&str]) -> bool {
-    match expected.split_first() {
-        None => printed.is_empty(),
-        Some((&"...", rest)) => (0..=printed.len()).any(|skipped| lines_match(rest, &printed[skipped..])),
-        Some((line, rest)) => {
-            printed.split_first().is_some_and(|(first, others)| first == line && lines_match(rest, others))
-        }
-    }
-}
-
-async fn check_page(page: &str, user: Option<u32>) {
-    let (scratch, ctl) = Scratch::new().unwrap();
-    let home = scratch.path().join("home");
-    let bin_dir = scratch.path().join("programs");
-    fs::create_dir(&home).unwrap();
-    fs::create_dir(&bin_dir).unwrap();
-    // Mimic an installation that all users can access.
-    let built = SERVERS.into_iter().chain(["ctl"]).map(|name| ctl.binary().with_file_name(name));
-    for program in built.chain(in_repository("target/tools/grpcurl").canonicalize()) {
-        let installed = bin_dir.join(program.file_name().unwrap());
-        fs::hard_link(&program, &installed).or_else(|_| fs::copy(&program, &installed).map(drop)).unwrap();
-    }
-    for example in EXAMPLES {
-        fs::create_dir_all(home.join(example).parent().unwrap()).unwrap();
-        fs::copy(in_repository(example), home.join(example)).unwrap();
-    }
-    if let Some(user) = user {
-        fs::set_permissions(scratch.path(), fs::Permissions::from_mode(0o755)).unwrap();
-        chown(&home, Some(user), Some(user)).unwrap();
-    }
-    let path = format!("{}:{}", bin_dir.display(), std::env::var("PATH").unwrap());
-    let page = Page::parse(&fs::read_to_string(in_repository(page)).unwrap().replace("\\\n", ""));
-    assert!(page.commands().len() > 8, "too few commands found in the page");
-    let shell = |script: String| {
-        let mut shell = Command::new("bash");
-        shell.args(["-c", &script]).current_dir(&home).env("PATH", &path).env_remove("KUBECONFIG").kill_on_drop(true);
-        shell.env("PYTHONPATH", in_repository("target/python-grpc"));
-        if let Some(user) = user {
-            shell.uid(user).gid(user).env("HOME", &home);
-        }
-        shell
-    };
-    let mut definitions = String::new();
-    let mut servers = Vec::new();
-    let mut are_servers_starting = false;
-    for (command, expected) in page.commands().into_iter().zip(page.outputs()) {
-        let run = || check_output(shell(format!("{definitions}{{ {command}\n}} 2>&1")), expected);
-        match command.split(' ').next().unwrap() {
-            word if word == "export" || word.ends_with("()") => definitions += &format!("{command}\n"),
-            word if SERVERS.contains(&word) => {
-                servers.push(shell(format!("exec {command}")).stderr(Stdio::null()).spawn().unwrap());
-                are_servers_starting = true;
-            }
-            "grpcurl" if !require("grpcurl", bin_dir.join("grpcurl").exists()) => {}
-            _ if std::mem::take(&mut are_servers_starting) => wait_for(command, run).await.unwrap(),
-            _ => assert_eq!(run().await, Ok(()), "{command}"),
-        }
-    }
-    assert!(servers.iter_mut().all(|server| server.try_wait().unwrap().is_none()), "a server has exited");
-}
-
-async fn check_output(mut command: Command, expected: &str) -> Result<(), String> {
-    let output = command.output().await.unwrap();
-    let expected = masked(expected).unwrap();
-    let printed = masked(&String::from_utf8_lossy(&output.stdout)).unwrap();
-    let must_succeed = !expected.contains("Unable to connect");
-    let matches = lines_match(&Vec::from_iter(expected.lines()), &Vec::from_iter(printed.lines()));
-    holds(matches && output.status.success() == must_succeed, format!("{}: {printed}", output.status))
-}
-
-#[tokio::test]
-async fn readme_output_matches() {
-    check_page("README.md", None).await;
-}
 
 #[tokio::test]
 async fn readme_output_matches_for_unprivileged_user() {
@@ -117,10 +24,4 @@ async fn grpcurl_and_python_create_and_watch_a_deployment() {
     if require("grpcurl and grpcio-tools", in_repository("target/python-grpc").exists()) {
         check_page("docs/guides/grpc.md", None).await;
     }
-}
-
-#[test]
-fn ellipsis_matches_any_lines() {
-    assert!(lines_match(&["a", "...", "d"], &["a", "b", "c", "d"]) && lines_match(&["..."], &[]));
-    assert!(!lines_match(&["a"], &["a", "b"]) && !lines_match(&["...", "x"], &["a"]));
 }

@@ -35,5 +35,20 @@ fn all_tiers_of_tests_share_one_build() {
 fn tests_reuse_the_macros_of_the_first_build() {
     let mut different = &packages(&["--edges=no-dev"]) - &packages(&["--workspace"]);
     different.retain(|package| ["proc-macro2 ", "quote ", "syn "].iter().any(|name| package.starts_with(name)));
-    assert!(different.is_empty(), "a test needs more features; enable them in squall/Cargo.toml: {different:#?}");
+    assert!(different.is_empty(), "a test needs more features; enable them in squall/lite/Cargo.toml: {different:#?}");
+}
+
+#[test]
+fn cluster_tests_reuse_the_first_build() {
+    let tested = packages(&["--package=squall-lite", "--package=squall-ctl", "--package=squall-tests"]);
+    let mut different = &packages(&["--edges=no-dev"]) - &tested;
+    different.retain(|package| !["squall ", "squall-application "].iter().any(|name| package.starts_with(name)));
+    assert!(different.is_empty(), "\"./check cluster\" would compile these again: {different:#?}");
+}
+
+#[test]
+fn plain_cargo_needs_no_shell_and_no_particular_line_ends() {
+    let read = |path: &str| std::fs::read_to_string(root().join(path)).unwrap();
+    assert!(!read(".cargo/config.toml").contains("wrapper"));
+    assert!(read(".gitattributes").lines().any(|line| line == "* text=auto eol=lf"));
 }
