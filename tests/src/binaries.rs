@@ -11,7 +11,7 @@ use squall_cluster::Programs;
 
 /// `./check` sets this variable after it has built the binaries itself.
 pub const BUILT_VARIABLE: &str = "SQUALL_BUILT";
-/// `./check cluster` sets this variable to a directory with links to `squall-lite`, which then plays every component.
+/// `./check cluster` sets this variable to a directory with links to `squall-lite`, which then runs as every component.
 const LINKS_VARIABLE: &str = "SQUALL_LINKS";
 
 /// Returns the directory of the binaries. The first call in a process brings them up to date.
