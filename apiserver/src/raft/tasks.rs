@@ -1,4 +1,4 @@
-//! The background tasks of a member: initialize the group, take snapshots, purge the log, and count leader changes.
+//! The background tasks of a member: initialize the group, take snapshots, purge the log, and report leader changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -54,15 +54,21 @@ pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, r
     }
 }
 
-/// Counts leader changes until raft shuts down.
-pub async fn count_leader_changes(raft: Raft, changes: Counter) {
+/// Logs and counts leader changes until raft shuts down.
+pub async fn report_leader_changes(raft: Raft, changes: Counter) {
     let mut metrics = raft.server_metrics();
     let mut last = None;
     loop {
-        let leader = metrics.borrow_watched().current_leader;
-        if leader.is_some() && leader != last {
-            last = leader;
+        let now = metrics.borrow_watched().clone();
+        if let Some(leader) = now.current_leader.filter(|leader| Some(*leader) != last) {
+            last = Some(leader);
             changes.inc();
+            let term = now.vote.leader_id.term;
+            let address = now.membership_config.membership().get_node(&leader).map(|node| node.addr.as_str());
+            match leader == now.id {
+                true => tracing::info!(term, "this apiserver is now the Raft leader"),
+                false => tracing::info!(term, leader = address, "following the Raft leader"),
+            }
         }
         if metrics.changed().await.is_err() {
             return;

@@ -1,6 +1,8 @@
 //! Sends a leader's heartbeats only when they are due. openraft's own timer is disabled, because it wakes the leader in
-//! every heartbeat interval, even if all followers have just responded or the group has no follower.
+//! every heartbeat interval, even if all followers have just responded or the group has no follower. Also logs
+//! when a follower stops responding, and when it is back.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use openraft::ServerState;
@@ -10,6 +12,7 @@ use openraft::error::Fatal;
 use tokio::time::timeout;
 
 use super::machine::Raft;
+use super::membership::LIVENESS_TIMEOUT;
 use super::types::TypeConfig;
 
 /// The longest that a follower goes without a heartbeat, unless the heartbeat interval is longer.
@@ -51,6 +54,7 @@ impl Ticker {
     /// Sends heartbeats until Raft stops. `Member::stopped` reports the reason.
     pub async fn run(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
         let mut leadership = raft.server_metrics();
+        let mut followers = None;
         loop {
             // Mark the current leadership as seen, so that any later change ends the wait below.
             let (is_leader, is_alone) = {
@@ -62,9 +66,10 @@ impl Ticker {
             };
             let observed = match is_leader {
                 true if is_alone => ObservedRole::OnlyMember,
-                true => ObservedRole::Leader(longest_silence(&raft)),
+                true => ObservedRole::Leader(followers.get_or_insert_with(Followers::new).longest_silence(&raft)),
                 false => ObservedRole::Other,
             };
+            followers.take_if(|_| !is_leader);
             let due = self.due(observed);
             if due == NextAction::Heartbeat {
                 raft.trigger().heartbeat().await?;
@@ -95,12 +100,38 @@ impl Ticker {
     }
 }
 
-fn longest_silence(raft: &Raft) -> Duration {
-    let metrics = raft.metrics();
-    let metrics = metrics.borrow_watched();
-    let followers = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != metrics.id);
-    let silences = followers.map(|(_, last_contact)| last_contact.map_or(Duration::MAX, |at| at.elapsed()));
-    silences.max().unwrap_or_default()
+/// What a leader knows about its followers.
+struct Followers {
+    elected_at: tokio::time::Instant,
+    silent: BTreeSet<u64>,
+}
+
+impl Followers {
+    fn new() -> Self {
+        Self { elected_at: tokio::time::Instant::now(), silent: BTreeSet::new() }
+    }
+
+    fn longest_silence(&mut self, raft: &Raft) -> Duration {
+        let metrics = raft.metrics();
+        let metrics = metrics.borrow_watched();
+        let mut longest = Duration::ZERO;
+        for (id, last_contact) in metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != metrics.id) {
+            let silence = last_contact.map_or(Duration::MAX, |at| at.elapsed());
+            longest = longest.max(silence);
+            let membership = metrics.membership_config.membership();
+            let follower = || membership.get_node(id).map(|node| node.addr.as_str());
+            // A new member is silent until it has started.
+            let is_voter = || membership.voter_ids().any(|voter| voter == *id);
+            match silence.min(self.elected_at.elapsed()) >= LIVENESS_TIMEOUT {
+                true if is_voter() && self.silent.insert(*id) => {
+                    tracing::warn!(follower = follower(), "a follower does not respond");
+                }
+                false if self.silent.remove(id) => tracing::info!(follower = follower(), "a follower responds again"),
+                true | false => {}
+            }
+        }
+        longest
+    }
 }
 
 #[cfg(test)]

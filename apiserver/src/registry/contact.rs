@@ -58,8 +58,10 @@ impl Registry {
             let started = Instant::now();
             lost = !self.member().can_reach_quorum(later(started, CHECK_TIMEOUT)).await;
             let changed = self.inner.contact.lost.send_if_modified(|current| std::mem::replace(current, lost) != lost);
-            if changed {
-                tracing::warn!(lost, "contact with the other apiservers has changed");
+            match (changed, lost) {
+                (true, true) => tracing::warn!("lost the quorum: a majority of the apiservers does not respond"),
+                (true, false) => tracing::info!("regained the quorum"),
+                (false, _) => {}
             }
             if lost {
                 tokio::time::sleep_until(later(started, RECHECK_INTERVAL)).await;

@@ -1,6 +1,7 @@
 //! The command line of each member, that is, of each process of a cluster.
 
 use std::net::SocketAddr;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::Context;
@@ -42,7 +43,8 @@ pub fn command(
 ) -> anyhow::Result<Command> {
     let (program, args) = command_line(dir, member)?;
     let end_with_stdin = lifetime == Lifetime::Attached;
-    let process = ProcessFlags { end_with_stdin, hold: dir.network().anchor(), ..ProcessFlags::default() };
+    let rotate_log = dir.log(member).strip_prefix(dir.path()).ok().map(Path::to_owned);
+    let process = ProcessFlags { end_with_stdin, hold: dir.network().anchor(), rotate_log, ..ProcessFlags::default() };
     let mut command = programs.command(program)?;
     command.current_dir(dir.path()).args(args).args(process.to_args());
     // The service name in OpenTelemetry traces.

@@ -6,6 +6,7 @@ use std::process::{Child, Stdio};
 
 use anyhow::Context;
 use jiff::Timestamp;
+use squall_server::faults::crash::step_done;
 
 use crate::cluster_dir::ClusterDir;
 use crate::command::command;
@@ -63,6 +64,7 @@ impl Launcher {
         });
         let started_at = squall_platform::time::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
+        step_done();
         let written = ProcessId::of(process.id()).and_then(|process| Signals(dir).record(member, process));
         // Tolerate a failed write if an old record exists. That record is harmless: it names an exited process, and the
         // new process can be found without a record.

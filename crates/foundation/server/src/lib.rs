@@ -16,6 +16,7 @@ pub mod identity;
 pub mod lean;
 pub mod links;
 mod listener;
+pub mod logging;
 mod panics;
 pub mod ports;
 mod process;

@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use crate::flags::ProcessFlags;
-use crate::{panics, ports};
+use crate::{logging, panics, ports};
 use anyhow::Context;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
@@ -16,15 +16,11 @@ use tokio::io::AsyncReadExt;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
-use tracing_subscriber::filter::Targets;
-use tracing_subscriber::prelude::*;
 
 /// The timeout of a graceful shutdown.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(4);
 /// The number of open files that macOS always grants. Its hard limit is usually infinite, which that of Linux never is.
 const MACOS_OPEN_MAX: u64 = 10_240;
-/// The default log filter.
-const DEFAULT_LOG_FILTER: &str = "info,openraft=warn";
 
 /// The main future of a process. It is boxed so that its code is compiled in the library that creates it. A binary that
 /// polled the unboxed future would compile all of that code again.
@@ -36,7 +32,7 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
     panics::abort_on_panic();
     #[cfg(target_os = "linux")]
     crate::huge_pages::disable();
-    if let Err(error) = log_to_stderr(flags.log.as_deref().unwrap_or(DEFAULT_LOG_FILTER)) {
+    if let Err(error) = logging::init(flags) {
         // Logging is not set up, so write to stderr directly.
         drop(writeln!(std::io::stderr(), "{error:#}"));
         return ExitCode::from(2);
@@ -96,15 +92,6 @@ pub async fn first_of<T>(all: Vec<BoxFuture<'_, T>>) -> T {
         Some(output) => output,
         None => std::future::pending().await,
     }
-}
-
-/// Starts logging. The filter is a list of global or per-module levels, like `info,openraft=warn`.
-fn log_to_stderr(filter: &str) -> anyhow::Result<()> {
-    let filter: Targets =
-        filter.parse().with_context(|| format!("--log {filter:?} is not a list like {DEFAULT_LOG_FILTER:?}"))?;
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
-    tracing_subscriber::registry().with(lines.with_filter(filter)).init();
-    Ok(())
 }
 
 /// Handles SIGXFSZ, so that a write beyond the file size limit (`ulimit -f`) fails like on a full disk instead of
