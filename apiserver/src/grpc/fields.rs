@@ -27,6 +27,7 @@ pub(super) fn write_options(options: Option<proto::WriteOptions>) -> Result<Writ
     let options = options.unwrap_or_default();
     Ok(WriteOptions {
         request_id: read_request_id(&options.request_id)?,
+        is_repeatable: !options.request_id.is_empty(),
         fence: options.fence.map(|fence| Election {
             namespace: fence.lease_namespace,
             lease: fence.lease_name,

@@ -6,6 +6,7 @@ mod events;
 mod kubelet;
 mod logs;
 mod metrics;
+mod once;
 mod read;
 mod review;
 mod slow_path;
@@ -16,9 +17,12 @@ mod usage;
 mod versions;
 mod write;
 
+use std::time::Duration;
+
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 use squall_api::{Error, Kind};
+use squall_server::grpc::REQUEST_AGE;
 use squall_server::identity::Caller;
 
 use crate::authorization::{Action, Target, Verb, effective_caller, impersonate};
@@ -41,20 +45,24 @@ pub struct Handlers {
     caller: Caller,
     /// The user agent of the request, or `None` for the server's internal requests.
     user_agent: Option<HeaderValue>,
+    /// How long ago the client first sent the request, if it says that this is a retry.
+    request_age: Option<Duration>,
 }
 
 impl Handlers {
     /// Creates the handlers of a caller.
     #[must_use]
     pub fn new(registry: Registry, caller: Caller) -> Self {
-        Self { registry, caller, user_agent: None }
+        Self { registry, caller, user_agent: None, request_age: None }
     }
 
     /// Returns the handlers for a request with these headers, applying impersonation if the headers request it.
     pub fn for_request(&self, headers: &HeaderMap) -> Result<Self, Error> {
         let caller = effective_caller(self.caller.clone(), headers, |action| self.is_allowed(action))?;
         let user_agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
-        Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent) })
+        let request_age =
+            headers.get(REQUEST_AGE).and_then(|age| age.to_str().ok()?.parse().ok()).map(Duration::from_millis);
+        Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent), request_age })
     }
 
     /// Returns the handlers for an impersonated user, if the caller may impersonate that user.

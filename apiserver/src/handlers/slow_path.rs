@@ -10,12 +10,11 @@ use squall_api::error::Reason;
 use squall_api::{Error, Object};
 use uuid::Uuid;
 
-use super::{DeleteRequest, Handlers, derive_request_id};
+use super::{DeleteRequest, Handlers};
 use crate::conversion::storage_resource;
 use crate::dynamic_admission::{Admission, ObjectPair, Operation, Request, may_apply};
 use crate::registry::{Reply, create_on_update, default_name_and_namespace, default_namespace};
 use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
-use crate::store::RequestId;
 
 /// A resource in both the requested version and the storage version.
 #[derive(Clone, Copy)]
@@ -76,17 +75,10 @@ impl Handlers {
         if let Some(object) = admission.mutate(Some(admitted), None).await? {
             new.object = object;
         }
-        match self.registry.create(resources.stored, new.clone(), &as_dry_run(options)).await {
-            Ok(dry_run) => {
-                admission
-                    .validate(ObjectPair { new: Some(&self.decode_reply(resources.stored, &dry_run)?), old: None })
-                    .await?;
-            }
-            // A retried request finds the object that its first attempt created. Continue, so that the create below
-            // returns the response of the first attempt.
-            Err(error) if error.is(Reason::AlreadyExists) && self.registry.has_created(id).await? => {}
-            Err(error) => return Err(error),
-        }
+        let dry_run = self.registry.create(resources.stored, new.clone(), &as_dry_run(options)).await?;
+        admission
+            .validate(ObjectPair { new: Some(&self.decode_reply(resources.stored, &dry_run)?), old: None })
+            .await?;
         let reply = self.registry.create(resources.stored, new, options).await?;
         self.convert_reply(resources, with_warnings(reply, admission)).await
     }
@@ -114,18 +106,11 @@ impl Handlers {
         mut new: Decoded,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
-        if options.request_id.is_some()
-            && let Some(reply) = self.registry.previous_reply(resources.stored, attempt_ids(id)).await?
-        {
-            return Ok(reply);
-        }
         default_name_and_namespace(&mut new.object, resources.stored)?;
         let has_precondition = !new.object.meta().resource_version.is_empty();
         let mut last_error = None;
-        for id in attempt_ids(id) {
-            let options = WriteOptions { request_id: Some(id), ..options.clone() };
-            match self.try_update(resources, new.clone(), &options).await {
+        for _ in 0..MAX_ATTEMPTS {
+            match self.try_update(resources, new.clone(), options).await {
                 Err(error) if error.is(Reason::Conflict) && !has_precondition => last_error = Some(error),
                 other => return other,
             }
@@ -173,7 +158,7 @@ impl Handlers {
         delete_request: &DeleteRequest,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let reply = match may_apply(&self.registry, resources.stored.kind) {
+        let reply = match may_apply(&self.registry, resources.stored.kind) && !self.has_written(options) {
             true => self.delete_with_admission(resources, delete_request, options).await?,
             false => {
                 self.registry
@@ -190,11 +175,6 @@ impl Handlers {
         delete_request: &DeleteRequest,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        if let Some(id) = options.request_id
-            && let Some(reply) = self.registry.previous_reply(resources.stored, std::iter::once(id)).await?
-        {
-            return Ok(reply);
-        }
         let mut admission = self.admission(resources, Operation::Delete, options)?;
         let old = self.registry.get(resources.stored, "").await?;
         let old = self.decode_and_convert(resources.stored, resources.stored, &old).await?;
@@ -213,12 +193,7 @@ impl Handlers {
 }
 
 /// The maximum number of attempts when the object keeps changing concurrently.
-const MAX_ATTEMPTS: usize = 5;
-
-/// Returns the request IDs for the attempts of a request. A retried request gets the same IDs.
-pub(super) fn attempt_ids(id: RequestId) -> impl Iterator<Item = RequestId> {
-    (0..MAX_ATTEMPTS).map(move |number| derive_request_id(id, number))
-}
+pub(super) const MAX_ATTEMPTS: usize = 5;
 
 fn as_dry_run(options: &WriteOptions) -> WriteOptions {
     WriteOptions { dry_run: true, ..options.clone() }

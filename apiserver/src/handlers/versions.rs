@@ -9,13 +9,12 @@ use squall_api::field::Errors;
 use squall_api::metav1::v1::Time;
 use squall_api::patch::Patch;
 use squall_api::{Error, Object};
-use uuid::Uuid;
 
 use super::Handlers;
-use super::slow_path::{ResourcePair, attempt_ids};
+use super::slow_path::{MAX_ATTEMPTS, ResourcePair};
 use crate::admission;
 use crate::conversion::{convert_entries, convert_one};
-use crate::registry::{Freshness, ListOptions, Listing, Reply, Selection, create_on_update};
+use crate::registry::{ListOptions, Listing, Reply, Selection, create_on_update};
 use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 
 /// A change of an object in the version of the request.
@@ -121,17 +120,8 @@ impl Handlers {
             Change::Replace(_) | Change::Patch(_) => options.clone(),
             Change::Apply { .. } => WriteOptions { ownership: Ownership::AlreadyRecorded, ..options.clone() },
         };
-        let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
-        if options.request_id.is_some()
-            && let Some(reply) = self.registry.previous_reply(resources.stored, attempt_ids(id)).await?
-        {
-            return self.convert_reply(resources, reply).await;
-        }
         let mut last_error = None;
-        // Each attempt needs its own request ID, because the store records the outcome of an ID and would repeat the
-        // conflict.
-        for id in attempt_ids(id) {
-            let options = WriteOptions { request_id: Some(id), ..options.clone() };
+        for _ in 0..MAX_ATTEMPTS {
             match self.try_change(resources, change, &options).await {
                 Err(error) if error.is(Reason::Conflict) => last_error = Some(error),
                 other => return other,
@@ -147,7 +137,6 @@ impl Handlers {
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
         let ResourcePair { requested: resource, stored } = resources;
-        self.registry.state(Freshness::MostRecent).await?;
         let whole = stored.with_subresource(Subresource::Whole);
         let old = match (self.registry.get(&whole, "").await, change) {
             (Err(error), Change::Apply { config, .. })

@@ -81,25 +81,46 @@ pub fn check_patch_type(kind: Kind, content_type: &str) -> Result<(), Error> {
 
 /// The protobuf message name of a `TokenRequest`.
 pub const TOKEN_REQUEST: &str = "authentication.v1.TokenRequest";
-/// The maximum number of attempts when the CRD changes during a write.
-const DEFINITION_ATTEMPTS: usize = 5;
+/// How often a write starts again, at most.
+const WRITE_ATTEMPTS: usize = 5;
 /// Maximum number of events in one call.
 const MAX_EVENTS_PER_CALL: usize = 256;
 
 impl Handlers {
-    /// Runs a write whose body has `bytes` bytes, and retries it if the resource's CRD changed in the meantime. The
-    /// store rejects writes that were validated against an outdated CRD.
+    /// Runs a write whose body has `bytes` bytes.
     async fn write(
         &self,
         resource: &ResourceRef,
         bytes: usize,
+        options: &WriteOptions,
         write: impl Fn(Self, ResourceRef) -> WriteFuture,
     ) -> Result<Reply, Error> {
         self.registry.sync_rbac(resource.kind).await?;
+        let run = || async {
+            // An eviction makes several writes, of which an earlier execution may have made only the first.
+            if resource.subresource != Subresource::Eviction
+                && self.has_written(options)
+                && let Some(reply) = Box::pin(self.earlier_reply(resource, options)).await?
+            {
+                return Ok(reply);
+            }
+            self.write_current(resource, bytes, &write).await
+        };
+        self.write_once(options, run).await
+    }
+
+    /// Runs a write, and starts again if what it was based on has changed: the resource's CRD, or the absence of an object
+    /// that an update or an apply went on to create.
+    async fn write_current(
+        &self,
+        resource: &ResourceRef,
+        bytes: usize,
+        write: &impl Fn(Self, ResourceRef) -> WriteFuture,
+    ) -> Result<Reply, Error> {
         let mut resource = resource.clone();
-        for _ in 1..DEFINITION_ATTEMPTS {
+        for _ in 1..WRITE_ATTEMPTS {
             match self.run_write(&resource, bytes, write(self.clone(), resource.clone())).await {
-                // After a timeout the write may have been applied, so a retry could apply it twice.
+                Err(error) if error.is(Reason::AlreadyExists) && !resource.name.is_empty() => {}
                 Err(error) if resource.version.is_some() && !error.is(Reason::Timeout) => {
                     match self.registry.refresh_resource(&resource).await? {
                         Some(renewed) => resource = renewed,
@@ -130,7 +151,7 @@ impl Handlers {
             self.start_request(Verb::Create, resource, RequestPayload::Object(&body), DryRun(options.dry_run)).await?;
         let create =
             |handlers: Self, resource| handlers.create_authorized(resource, body.clone(), options.clone()).boxed();
-        guard.finish(self.write(resource, body.len(), create).await).await
+        guard.finish(self.write(resource, body.len(), &options, create).await).await
     }
 
     async fn create_authorized(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
@@ -145,7 +166,7 @@ impl Handlers {
                 let (requested, warnings) = body.checked_message::<TokenRequest>(TOKEN_REQUEST, options.validation)?;
                 let issued = self.registry.issue_token(&resource, requested, self.caller.node()).await?;
                 let object = Any { type_url: format!("{TYPE_PREFIX}{TOKEN_REQUEST}"), value: issued.encode_to_vec() };
-                Ok(Reply { object, warnings, deleted: false, created: true })
+                Ok(Reply { object, warnings, deleted: false, created: true, is_unchanged: false })
             }
             Subresource::Whole
             | Subresource::Status
@@ -230,7 +251,7 @@ impl Handlers {
             self.start_request(Verb::Update, resource, RequestPayload::Object(&body), DryRun(options.dry_run)).await?;
         let update =
             |handlers: Self, resource| handlers.update_authorized(resource, body.clone(), options.clone()).boxed();
-        guard.finish(self.write(resource, body.len(), update).await).await
+        guard.finish(self.write(resource, body.len(), &options, update).await).await
     }
 
     async fn update_authorized(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
@@ -292,7 +313,7 @@ impl Handlers {
             .await?;
         let patch =
             |handlers: Self, resource| handlers.patch_authorized(resource, body.clone(), options.clone()).boxed();
-        guard.finish(self.write(resource, body.bytes.len(), patch).await).await
+        guard.finish(self.write(resource, body.bytes.len(), &options, patch).await).await
     }
 
     async fn patch_authorized(
@@ -350,7 +371,10 @@ impl Handlers {
         let (options, _span) = start_write_span("delete", resource, options);
         let guard =
             self.start_request(Verb::Delete, resource, RequestPayload::Nothing, DryRun(options.dry_run)).await?;
-        guard.finish(self.delete_authorized(resource, delete_request, &self.with_caller(options)).await).await
+        let options = self.with_caller(options);
+        guard
+            .finish(self.write_once(&options, || self.delete_authorized(resource, delete_request, &options)).await)
+            .await
     }
 
     async fn delete_authorized(
@@ -389,7 +413,7 @@ impl Handlers {
         options: WriteOptions,
     ) -> Result<Listing, Error> {
         // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
-        let options = WriteOptions { request_id: None, ..self.with_caller(options) };
+        let options = WriteOptions { request_id: None, is_repeatable: false, ..self.with_caller(options) };
         let reader = Self::new(self.registry.clone(), squall_server::identity::Caller::server());
         let listing = reader.list(resource, query, usize::MAX).await?;
         let mut deleted = Vec::new();

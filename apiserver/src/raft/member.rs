@@ -106,7 +106,7 @@ impl Member {
         task::spawn(tasks::compact(raft.clone(), compaction, log, config.log.retained_bytes));
         let ticker = Ticker { heartbeat: config.heartbeat, election: config.election };
         task::spawn(ticker.run(raft.clone()));
-        task::spawn(tasks::count_leader_changes(raft.clone(), metrics.leader_changes.clone()));
+        task::spawn(tasks::report_leader_changes(raft.clone(), metrics.leader_changes.clone()));
         let in_flight = InFlight::new();
         let proposals = queues::new_proposals();
         let Config { dir, skips_log, .. } = config;

@@ -3,11 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use openraft::ChangeMembers;
+use openraft::alias::InstantOf;
 use openraft::async_runtime::Instant;
 use openraft::async_runtime::watch::WatchReceiver;
 use openraft::error::{ClientWriteError, RaftError};
 use openraft::impls::BasicNode;
+use openraft::{ChangeMembers, RaftMetrics};
+use squall_platform::task;
 
 use super::member::{Member, MemberStatus};
 use super::propose_error::ProposeError;
@@ -15,8 +17,8 @@ use super::types::TypeConfig;
 
 /// How long a stopping leader waits for its successor.
 const TRANSFER_TIMEOUT: Duration = Duration::from_millis(500);
-/// A member counts as unresponsive if it has not acknowledged a heartbeat for this long.
-const LIVENESS_TIMEOUT: Duration = Duration::from_secs(1);
+/// A member counts as unresponsive if it acknowledges no heartbeat for this long.
+pub(super) const LIVENESS_TIMEOUT: Duration = Duration::from_secs(2);
 
 type ChangeResult<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
@@ -31,7 +33,37 @@ impl Member {
         }
         map_change_result(self.raft().add_learner(id, BasicNode { addr: address }, false).await)?;
         self.wait_caught_up(id).await?;
-        map_change_result(self.raft().change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await)
+        self.require_quorum_of(self.group().voters.into_iter().chain([id]).collect()).await?;
+        self.change_group(ChangeMembers::AddVoterIds(BTreeSet::from([id]))).await
+    }
+
+    /// Fails unless a majority of `voters` responds from now on. A group of these voters could otherwise commit nothing,
+    /// not even a change back. etcd's strict reconfiguration check counts connections; a recent response would not do,
+    /// because its sender may just have died.
+    async fn require_quorum_of(&self, voters: BTreeSet<u64>) -> Result<(), ProposeError> {
+        let start = InstantOf::<TypeConfig>::now();
+        let responding = |metrics: &RaftMetrics<TypeConfig>| {
+            let heartbeats = metrics.heartbeat.iter().flatten().filter(|(_, at)| at.is_some_and(|at| *at >= start));
+            let ids: BTreeSet<u64> = heartbeats.map(|(id, _)| *id).chain([metrics.id]).collect();
+            voters.intersection(&ids).count()
+        };
+        let wait = self.raft().wait(Some(LIVENESS_TIMEOUT));
+        if wait.metrics(|metrics| responding(metrics) > voters.len() / 2, "a quorum responds").await.is_ok() {
+            return Ok(());
+        }
+        self.read_index_locally().await?;
+        Err(ProposeError::Unsafe(format!(
+            "this change would leave {} voters, {} responding: start the others, or remove them first",
+            voters.len(),
+            responding(&self.raft().metrics().borrow_watched())
+        )))
+    }
+
+    /// Changes the group. A change of voters takes two entries, so it continues even if its caller is gone.
+    async fn change_group(&self, change: ChangeMembers<u64, BasicNode>) -> Result<(), ProposeError> {
+        let raft = self.raft().clone();
+        let changed = task::spawn(async move { map_change_result(raft.change_membership(change, false).await) });
+        changed.await.map_err(|error| ProposeError::Stopped(error.to_string()))?
     }
 
     /// Waits until a learner has every entry that is in the log now. openraft's own wait tolerates a lag of a few
@@ -57,21 +89,15 @@ impl Member {
     /// Removes the member `id`. Does nothing if the ID is unknown. Must be called on the leader. If `id` is the leader
     /// itself, it transfers leadership and returns `NotLeader`, so that the caller retries on the new leader.
     ///
-    /// Fails if too few of the remaining voters respond. The group could then commit nothing, not even a change that
-    /// undoes the removal (etcd: strict reconfiguration check).
+    /// Fails if too few of the remaining voters respond.
     pub async fn remove_member(&self, id: u64) -> Result<(), ProposeError> {
         self.read_index_locally().await?;
         let group = self.group();
         if !group.is_known(id) {
             return Ok(());
         }
-        let remaining: BTreeSet<u64> = group.voters.iter().copied().filter(|voter| *voter != id).collect();
-        let responsive = remaining.iter().filter(|voter| group.responsive.contains(voter)).count();
-        if group.voters.contains(&id) && responsive <= remaining.len() / 2 {
-            return Err(ProposeError::Unsafe(format!(
-                "this removal would leave {} voters, {responsive} responding: start the others, or remove them first",
-                remaining.len()
-            )));
+        if group.voters.contains(&id) {
+            self.require_quorum_of(group.voters.iter().copied().filter(|voter| *voter != id).collect()).await?;
         }
         if group.own_id == id {
             self.transfer_leadership().await;
@@ -81,7 +107,7 @@ impl Member {
             true => ChangeMembers::RemoveVoters(BTreeSet::from([id])),
             false => ChangeMembers::RemoveNodes(BTreeSet::from([id])),
         };
-        map_change_result(self.raft().change_membership(change, false).await)
+        self.change_group(change).await
     }
 
     /// Returns the other voter with the longest log, which is the most likely to be alive.
@@ -115,14 +141,11 @@ impl Member {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
         let membership = metrics.membership_config.membership();
-        let heartbeats = metrics.heartbeat.iter().flatten();
-        let recent = heartbeats.filter(|(_, at)| at.is_some_and(|at| at.elapsed() < LIVENESS_TIMEOUT));
         Group {
             own_id: metrics.id,
             voters: membership.voter_ids().collect(),
             nodes: membership.nodes().map(|(id, _)| *id).collect(),
             is_joint: membership.get_joint_config().len() > 1,
-            responsive: recent.map(|(id, _)| *id).chain([metrics.id]).collect(),
         }
     }
 }
@@ -134,8 +157,6 @@ struct Group {
     nodes: BTreeSet<u64>,
     /// Whether a membership change is in progress.
     is_joint: bool,
-    /// Members that responded recently, including the leader.
-    responsive: BTreeSet<u64>,
 }
 
 impl Group {

@@ -1,28 +1,34 @@
 //! The read-modify-write loop: read the object, decide its new state, charge quotas, write it, and retry on conflict.
 //!
 //! All verbs use this loop. Each supplies a pure function from the stored object to a [`Decision`].
+//!
+//! The first round reads this member's own state, which may be stale. That is safe for a write, because the store
+//! compares the revision. Every other result, such as an error or an unchanged object, counts only if it was decided on
+//! a *confirmed* state: one that a quorum has shown to be at least as recent as the request.
 
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use squall_api::decode::ExpectedKind;
-use squall_api::{Error, Object};
+use squall_api::{Error, Kind, Object};
 use squall_server::faults::mutants::Mutant;
 use uuid::Uuid;
 
-use super::attempt::{Attempt, MAX_ATTEMPTS};
-use super::dedup::PreviousResult;
+use super::dedup::{Progress, closed_error, name_seed, reply_lost_error};
 use super::definitions::{definition_changed_error, definition_key};
 use super::freshness::Freshness;
 use super::ownership::has_same_owners;
+use super::quota::Charges;
 use super::service::Claims;
-use super::transaction::{
-    TransactionDraft, WriteOutcome, compare_revision, put, removal, revision_of, with_resource_version,
-};
-use super::{Registry, decode_stored};
+use super::transaction::{TransactionDraft, compare_revision, put, removal, revision_of, with_resource_version};
+use super::{Registry, decode_stored, fence};
 use crate::request::{ResourceRef, WriteOptions};
-use crate::store::{RequestId, Revision, State};
+use crate::store::{Change, RequestId, Revision, State};
 use crate::{admission, keys};
+
+/// The maximum number of rounds of a change. Another round is needed when the object changes concurrently.
+const MAX_ROUNDS: usize = 64;
+/// How many generated names may turn out to be taken.
+const MAX_NAME_COLLISIONS: u64 = 7;
 
 /// The decision about an object.
 pub(super) struct Decision {
@@ -69,10 +75,9 @@ pub(super) struct DecisionContext {
 pub(super) enum ReadFrom {
     /// No object is read, because the object is new.
     None,
-    /// This apiserver's local copy, which may be stale. If that does not lead to a successful write, the most recent
-    /// version is read.
+    /// This apiserver's local copy, which may be stale.
     Local,
-    /// The most recent version in the cluster.
+    /// The most recent version in the cluster, for a decision that also rests on objects which it does not compare.
     MostRecent,
 }
 
@@ -87,107 +92,109 @@ pub(super) struct ChangeRequest<'a> {
 
 /// The result of a change.
 pub(super) struct ChangeOutcome {
-    /// The object after the change, or as it was before its removal.
+    /// The object as the change stored it, or as it was before its removal.
     pub(super) object: Object,
-    /// The change removed the object.
-    pub(super) removed: bool,
+    pub(super) effect: Effect,
 }
 
-/// One attempt of a change, ready to be written.
+/// What a change has done to its object, or would do without `dry_run`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Effect {
+    Unchanged,
+    Stored,
+    Removed,
+}
+
+/// A decision that is ready to be written.
 struct PreparedWrite {
     key: String,
-    old: Option<Object>,
+    /// The revision of the object that was read, or 0 for a new object.
+    read_at: Revision,
     /// The new version of the object. For a removal, this is its last version.
-    new: Object,
-    remove: bool,
-    claims: Claims,
-    related: Vec<(Object, Object)>,
+    outcome: ChangeOutcome,
+    draft: TransactionDraft,
+    /// Holds the lock on the quotas.
+    _charges: Charges,
 }
 
-/// The result of preparing an attempt.
+/// The result of deciding a round.
 enum Prepared {
-    /// There is nothing to write: the request was already executed, or changes nothing.
-    Done(ChangeOutcome),
     Ready(Box<PreparedWrite>),
+    /// There is nothing to write.
+    Unchanged(Box<Object>),
+    /// A new object has the name of an existing one.
+    NameTaken,
 }
 
-/// The result of writing an attempt.
-enum WriteResult {
-    Written(ChangeOutcome),
-    /// The object has changed since it was read.
-    Conflict,
-    /// Another write took the service address or changed the quota. The change can be retried.
-    Retry,
-}
-
-/// One round of the loop.
+/// The inputs of one round of the loop.
 #[derive(Clone, Copy)]
 struct Round {
-    /// The request ID.
-    id: RequestId,
-    number: usize,
-    /// The freshness of the object that is read.
-    freshness: Freshness,
-    /// Whether to look for the result of an earlier request with the same ID.
-    check_retry: bool,
+    seed: u64,
+    /// Whether this member's state is known to be at least as recent as the request.
+    is_confirmed: bool,
 }
 
-impl ChangeRequest<'_> {
-    fn attempt(&self, number: usize) -> Attempt {
-        match self.read_from {
-            ReadFrom::None => Attempt::Create(number),
-            ReadFrom::Local | ReadFrom::MostRecent => Attempt::Change(number),
-        }
-    }
-
-    /// Returns the error for a write conflict, or `None` if the change may be retried.
-    fn conflict_error(&self) -> Option<Error> {
-        let ResourceRef { kind, name, .. } = self.resource;
-        match self.read_from {
-            // The generated name is taken. The next attempt generates a different one.
-            ReadFrom::None if name.is_empty() => None,
-            ReadFrom::None => Some(Error::already_exists(*kind, name)),
-            ReadFrom::Local | ReadFrom::MostRecent if self.version.is_empty() => None,
-            ReadFrom::Local | ReadFrom::MostRecent => Some(Error::modified(*kind, name)),
-        }
-    }
+/// A decided write, before quotas are charged.
+struct Candidate {
+    new: Object,
+    effect: Effect,
+    claims: Claims,
 }
 
 impl Registry {
-    /// Reads the object, calls `decide`, and writes the result if the object has not changed in the meantime. On
-    /// conflict, retries unless the caller requires a resource version.
+    /// Reads the object, calls `decide`, and writes the result if the object has not changed in the meantime. Otherwise,
+    /// starts again.
     pub(super) async fn change(
         &self,
         request: &ChangeRequest<'_>,
         mut decide: impl FnMut(Option<&Object>, &DecisionContext) -> Result<Decision, Error>,
     ) -> Result<ChangeOutcome, Error> {
-        let id = request.options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
-        // Try the local copy first, which avoids a quorum read. The copy is usually up to date, and otherwise the
-        // store's revision check rejects the write. Any result other than a successful write may be due to stale data,
-        // so it is discarded and the loop below decides again.
-        let try_local = request.read_from == ReadFrom::Local && request.version.is_empty();
-        let local = Round { id, number: 0, freshness: Freshness::Any, check_retry: false };
-        if try_local
-            && let Ok(Prepared::Ready(prepared)) = self.prepare(request, local, &mut decide).await
-            && let WriteResult::Written(changed) = self.try_write(request, local, *prepared).await?
-        {
-            return Ok(changed);
+        let ChangeRequest { resource, options, read_from, version } = *request;
+        Freshness::for_get(version)?;
+        let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
+        let mut is_confirmed = read_from == ReadFrom::MostRecent || options.dry_run;
+        if is_confirmed {
+            self.confirm().await?;
         }
-        let first = usize::from(try_local);
-        let freshness = Freshness::for_get(request.version)?;
-        for number in first..MAX_ATTEMPTS {
-            let round = Round { id, number, freshness, check_retry: number == first };
-            let prepared = match self.prepare(request, round, &mut decide).await? {
-                Prepared::Done(changed) => return Ok(changed),
-                Prepared::Ready(prepared) => *prepared,
-            };
-            match self.try_write(request, round, prepared).await? {
-                WriteResult::Written(changed) => return Ok(changed),
-                WriteResult::Conflict => request.conflict_error().map_or(Ok(()), Err)?,
-                WriteResult::Retry => {}
+        let mut collisions = 0;
+        for _ in 0..MAX_ROUNDS {
+            let progress = self.progress(id);
+            if let (Progress::Written(revision), false) = (progress, options.dry_run) {
+                let key = keys::object(resource.kind, &resource.namespace, &resource.name);
+                return self.outcome_of(resource, &self.change_at(&key, revision).await?.ok_or_else(reply_lost_error)?);
             }
+            let round = Round { seed: name_seed(id, collisions), is_confirmed };
+            match self.prepare(request, round, &mut decide).await {
+                Ok(Prepared::Ready(write)) if options.dry_run => {
+                    self.check_writable()?;
+                    // Kubernetes: a dry run returns the resource version of the object that it would replace.
+                    let object = with_resource_version(write.outcome.object, write.read_at);
+                    return Ok(ChangeOutcome { object, ..write.outcome });
+                }
+                Ok(Prepared::Ready(write)) => {
+                    if let Some(outcome) = self.commit(request, id, progress, *write).await? {
+                        return Ok(outcome);
+                    }
+                }
+                _ if !is_confirmed => self.confirm().await?,
+                Ok(Prepared::Unchanged(old)) => return Ok(ChangeOutcome { object: *old, effect: Effect::Unchanged }),
+                Ok(Prepared::NameTaken) if resource.name.is_empty() && collisions < MAX_NAME_COLLISIONS => {
+                    collisions = collisions.saturating_add(1);
+                }
+                Ok(Prepared::NameTaken) => return Err(Error::already_exists(resource.kind, &resource.name)),
+                Err(error) => return Err(error),
+            }
+            is_confirmed = true;
         }
-        Err(Error::modified(request.resource.kind, &request.resource.name))
+        Err(Error::too_many_requests(
+            "too many other writes have changed the object or its quota, please try again later",
+        ))
+    }
+
+    /// Waits until this member's state is at least as recent as the call.
+    pub(super) async fn confirm(&self) -> Result<(), Error> {
+        let freshness = if Mutant::LocalRefusals.is_on() { Freshness::Any } else { Freshness::MostRecent };
+        self.state(freshness).await.map(drop)
     }
 
     /// Reads the object, calls `decide`, and prepares the resulting write.
@@ -199,12 +206,7 @@ impl Registry {
     ) -> Result<Prepared, Error> {
         let old = match request.read_from {
             ReadFrom::None => None,
-            ReadFrom::Local | ReadFrom::MostRecent => match self.read(request.resource, round).await? {
-                ReadResult::Found(old) => Some(*old),
-                ReadResult::Done(PreviousResult { object, deleted }) => {
-                    return Ok(Prepared::Done(ChangeOutcome { object, removed: deleted }));
-                }
-            },
+            ReadFrom::Local | ReadFrom::MostRecent => Some(self.read(request.resource).await?),
         };
         admission::restrict_node(&request.options.caller, request.resource, old.as_ref())?;
         if let Some(old) = &old
@@ -216,90 +218,88 @@ impl Registry {
         }
         let uid =
             if old.is_none() { request.options.uid.unwrap_or_else(Uuid::new_v4).to_string() } else { String::new() };
-        let seed = request.attempt(round.number).seed(round.id);
-        let context = DecisionContext { now: self.now(), state: self.member().view().state(), seed, uid };
-        let decision = decide(old.as_ref(), &context)?;
-        self.complete_decision(request, old, decision)
-    }
-
-    /// Turns a decision into a write. Checks the new object, computes the status of a
-    /// ResourceQuota, and reserves service addresses.
-    fn complete_decision(
-        &self,
-        request: &ChangeRequest<'_>,
-        old: Option<Object>,
-        Decision { action, related }: Decision,
-    ) -> Result<Prepared, Error> {
-        let (mut new, remove, claims) = match (action, &old) {
-            (ObjectAction::Store(new), _) => {
-                let mut new = *new;
-                admission::restrict_node_change(&request.options.caller, request.resource, old.as_ref(), &new)?;
-                self.reject_escalation(&request.options.caller, old.as_ref(), &new)?;
-                if request.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
-                    self.check_classes(&new)?;
-                }
-                new.set_status_times(old.as_ref(), self.now());
-                new.meta_mut().resource_version.clear();
-                self.count_quota(&mut new, old.as_ref())?;
-                let claims = self.claim_addresses(&mut new, old.as_ref())?;
-                // Remove the object only if it was already marked for deletion. If this write adds the mark, store the
-                // object, so that watchers see the mark before the removal.
-                let was_marked = old.as_ref().is_some_and(|old| old.meta().deletion_timestamp.is_some());
-                let remove = was_marked && is_removable(&new);
-                (new, remove, claims)
+        let context = DecisionContext { now: self.now(), state: self.member().view().state(), seed: round.seed, uid };
+        let Decision { action, related } = decide(old.as_ref(), &context)?;
+        drop(context);
+        let candidate = match (action, &old) {
+            (ObjectAction::Store(new), _) => Some(self.complete(request, old.as_ref(), *new)?),
+            (ObjectAction::Remove, Some(old)) => {
+                Some(Candidate { new: old.clone(), effect: Effect::Removed, claims: Claims::default() })
             }
-            (ObjectAction::Remove, Some(old)) => (old.clone(), true, Claims::default()),
-            (ObjectAction::Keep, Some(old)) => {
-                return Ok(Prepared::Done(ChangeOutcome { object: old.clone(), removed: false }));
-            }
-            (ObjectAction::Remove | ObjectAction::Keep, None) => {
-                return Err(Error::not_found(request.resource.kind, &request.resource.name));
-            }
+            (ObjectAction::Remove | ObjectAction::Keep, _) => None,
         };
-        if let Some(old) = &old
-            && !remove
-            && related.is_empty()
-            && is_unchanged(&mut new, old)
-        {
-            return Ok(Prepared::Done(ChangeOutcome { object: old.clone(), removed: false }));
+        let is_needed = |candidate: &mut Candidate| match &old {
+            Some(old) if candidate.effect == Effect::Stored && related.is_empty() => {
+                !is_unchanged(&mut candidate.new, old)
+            }
+            _ => true,
+        };
+        match (candidate.and_then(|mut candidate| is_needed(&mut candidate).then_some(candidate)), old) {
+            (Some(candidate), old) => self.draft(request, round, old, candidate, related).await,
+            (None, Some(old)) => Ok(Prepared::Unchanged(Box::new(old))),
+            (None, None) => Err(Error::not_found(request.resource.kind, &request.resource.name)),
         }
-        let key = keys::object(new.kind(), &new.meta().namespace, &new.meta().name);
-        Ok(Prepared::Ready(Box::new(PreparedWrite { key, old, new, remove, claims, related })))
     }
 
-    /// Charges quotas and writes an attempt. The write only succeeds if none of the objects that it was based on has
-    /// changed.
-    async fn try_write(
+    async fn read(&self, resource: &ResourceRef) -> Result<Object, Error> {
+        let state = self.member().view().state();
+        let entry = state.get(&resource.key()?).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
+        self.convert_to(decode_stored(resource, entry)?, &resource.served()).await
+    }
+
+    /// Checks a new object, computes the status of a ResourceQuota, and reserves service addresses.
+    fn complete(&self, request: &ChangeRequest<'_>, old: Option<&Object>, mut new: Object) -> Result<Candidate, Error> {
+        admission::restrict_node_change(&request.options.caller, request.resource, old, &new)?;
+        self.reject_escalation(&request.options.caller, old, &new)?;
+        if request.resource.subresource.is_whole() && new.meta().deletion_timestamp.is_none() {
+            self.check_classes(&new)?;
+        }
+        new.set_status_times(old, self.now());
+        new.meta_mut().resource_version.clear();
+        self.count_quota(&mut new, old)?;
+        let claims = self.claim_addresses(&mut new, old)?;
+        // Remove the object only if it was already marked for deletion. If this write adds the mark, store the object, so
+        // that watchers see the mark before the removal.
+        let was_marked = old.is_some_and(|old| old.meta().deletion_timestamp.is_some());
+        let effect = if was_marked && is_removable(&new) { Effect::Removed } else { Effect::Stored };
+        Ok(Candidate { new, effect, claims })
+    }
+
+    /// Charges quotas, and builds a transaction that succeeds only if none of the objects that it rests on has changed.
+    async fn draft(
         &self,
         request: &ChangeRequest<'_>,
-        Round { id, number, .. }: Round,
-        prepared: PreparedWrite,
-    ) -> Result<WriteResult, Error> {
-        let PreparedWrite { key, old, new, remove, claims, related } = prepared;
-        let charges = match self.charge(old.as_ref(), (!remove).then_some(&new), number).await {
-            Ok(charges) => charges,
-            // An earlier attempt of the same request may have succeeded and used up the quota. If so, return its
-            // result.
-            Err(error) => {
-                let state = self.state(Freshness::MostRecent).await?;
-                let PreviousResult { object, deleted } = self
-                    .previous_result(id, ExpectedKind { kind: new.kind(), version: new.version() }, &key, &state)?
-                    .ok_or(error)?;
-                return Ok(WriteResult::Written(ChangeOutcome { object, removed: deleted }));
-            }
-        };
+        round: Round,
+        old: Option<Object>,
+        Candidate { new, effect, claims }: Candidate,
+        related: Vec<(Object, Object)>,
+    ) -> Result<Prepared, Error> {
+        let stored = (effect == Effect::Stored).then_some(&new);
+        let charges = self.charge(old.as_ref(), stored).await?;
+        let key = keys::object(new.kind(), &new.meta().namespace, &new.meta().name);
         let read_at: Revision = old.as_ref().map_or(Ok(0), revision_of)?;
-        let writes = if remove { removal(&key, &new) } else { vec![put(&key, &new)] };
-        let value = writes.first().and_then(|write| write.value.clone());
+        let definition = stored.and_then(Object::version);
+        let definition = definition.map(|version| compare_revision(&definition_key(new.kind()), version.revision()));
+        let is_fenced = !request.options.dry_run && !Mutant::NoFencing.is_on();
+        let election = request.options.fence.as_ref().filter(|_| is_fenced).map(fence::require_latest);
+        // Deciding again would not repair these comparisons.
+        if round.is_confirmed {
+            let state = self.member().view().state();
+            if old.is_none() && state.get(&key).is_some() {
+                return Ok(Prepared::NameTaken);
+            }
+            if definition.as_ref().is_some_and(|compare| !state.holds(compare)) {
+                return Err(definition_changed_error(new.kind()));
+            }
+            if election.as_ref().is_some_and(|compare| !state.holds(compare)) {
+                return Err(Error::forbidden(Kind::Lease, "", "the writer is no longer the elected leader"));
+            }
+        }
+        // The object comes first, which is how a repeated request finds it.
+        let writes = stored.map_or_else(|| removal(&key, &new), |new| vec![put(&key, new)]);
         let mut draft = TransactionDraft { compares: vec![compare_revision(&key, read_at)], writes };
-        // Fail the write if the CRD has changed since the object was validated.
-        let crd_unchanged = new
-            .version()
-            .filter(|_| !remove)
-            .map(|version| compare_revision(&definition_key(new.kind()), version.revision()));
-        draft.compares.extend(crd_unchanged);
-        let guard_count = draft.compares.len();
-        draft.writes.extend(super::fence::record_election(old.as_ref(), &new).filter(|_| !remove));
+        draft.compares.extend(definition.into_iter().chain(election));
+        draft.writes.extend(stored.and_then(|new| fence::record_election(old.as_ref(), new)));
         claims.add_to(&mut draft);
         for (read, written) in &related {
             let key = keys::object(read.kind(), &read.meta().namespace, &read.meta().name);
@@ -307,47 +307,42 @@ impl Registry {
             draft.writes.push(put(&key, written));
         }
         charges.add_to(&mut draft)?;
-        // Free these objects while they are still in the CPU cache, so that the next write reuses the memory.
-        drop((old, related));
-        match self.write(draft, id, request.attempt(number), request.options).await? {
-            WriteOutcome::Applied(revision) if remove => {
-                let revision = if request.options.dry_run { read_at } else { revision };
-                Ok(WriteResult::Written(ChangeOutcome { object: with_resource_version(new, revision), removed: true }))
-            }
-            WriteOutcome::Applied(revision) => {
-                let object = self.read_back(&key, new, value.as_ref(), revision, request.options)?;
-                Ok(WriteResult::Written(ChangeOutcome { object, removed: false }))
-            }
-            WriteOutcome::CompareFailed(0) => Ok(WriteResult::Conflict),
-            WriteOutcome::CompareFailed(position) if position < guard_count => {
-                Err(definition_changed_error(new.kind()))
-            }
-            WriteOutcome::CompareFailed(position) => {
-                claims.on_conflict(position.saturating_sub(guard_count), &new).map(|()| WriteResult::Retry)
+        let outcome = ChangeOutcome { object: new, effect };
+        Ok(Prepared::Ready(Box::new(PreparedWrite { key, read_at, outcome, draft, _charges: charges })))
+    }
+
+    /// Proposes a write. Returns `None` if a comparison has failed.
+    async fn commit(
+        &self,
+        request: &ChangeRequest<'_>,
+        id: RequestId,
+        progress: Progress,
+        PreparedWrite { key, read_at, outcome, draft, _charges }: PreparedWrite,
+    ) -> Result<Option<ChangeOutcome>, Error> {
+        let Progress::Open(transaction) = progress else { return Err(closed_error()) };
+        let value = draft.writes.first().and_then(|write| write.value.clone());
+        if self.propose(draft, transaction, request.options).await?.applied().is_none() {
+            return Ok(None);
+        }
+        let revision = match self.progress(id) {
+            Progress::Written(revision) => revision,
+            Progress::Closed => return Err(closed_error()),
+            Progress::Open(_) => return Err(reply_lost_error()),
+        };
+        // The transaction may be that of another execution. If it is this one's, the object needs no decoding, except for
+        // a custom object, whose CRD may have gained defaults.
+        let is_own = |change: &Change| match &change.value {
+            Some(_) => change.value == value && outcome.object.version().is_none(),
+            None => value.is_none() && change.previous.as_ref().is_some_and(|last| last.mod_revision == read_at),
+        };
+        match self.change_at(&key, revision).await? {
+            Some(change) if !is_own(&change) => self.outcome_of(request.resource, &change).map(Some),
+            None if request.options.is_repeatable => Err(reply_lost_error()),
+            Some(_) | None => {
+                Ok(Some(ChangeOutcome { object: with_resource_version(outcome.object, revision), ..outcome }))
             }
         }
     }
-
-    /// Reads the object. If the request was already executed, returns its result.
-    async fn read(&self, resource: &ResourceRef, round: Round) -> Result<ReadResult, Error> {
-        let key = resource.key()?;
-        let state = self.state(round.freshness).await?;
-        if round.check_retry
-            && let Some(done) = self.previous_result(round.id, resource.into(), &key, &state)?
-        {
-            return Ok(ReadResult::Done(done));
-        }
-        let entry = state.get(&key).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
-        let object = decode_stored(resource, entry)?;
-        Ok(ReadResult::Found(Box::new(self.convert_to(object, &resource.served()).await?)))
-    }
-}
-
-/// The result of reading an object for a change.
-enum ReadResult {
-    Found(Box<Object>),
-    /// The request was already executed.
-    Done(PreviousResult),
 }
 
 /// Returns whether the write would change nothing, not even the API version in which the object is stored. Clears the
@@ -363,7 +358,7 @@ fn is_unchanged(new: &mut Object, old: &Object) -> bool {
 }
 
 /// Returns whether the object can be removed: it is being deleted, and has no finalizers and no grace period.
-fn is_removable(object: &Object) -> bool {
+pub(super) fn is_removable(object: &Object) -> bool {
     let meta = object.meta();
     meta.deletion_timestamp.is_some()
         && !admission::has_finalizers(object)

@@ -5,17 +5,19 @@
 
 use squall_api::core::v1::{Pod, PodCondition};
 use squall_api::disruption::{self, is_for};
-use squall_api::kinds::{is_pod_active, pod_condition, set_pod_condition};
+use squall_api::kinds::{is_pod_active, set_pod_condition};
 use squall_api::policy::v1::PodDisruptionBudget;
 use squall_api::{Error, Kind, Object};
 
 use super::change::{ChangeRequest, Decision, DecisionContext, ObjectAction, ReadFrom};
+use super::dedup::next_write;
+use super::delete::is_gone;
 use super::write::{Reply, require_existing};
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions};
 use crate::keys;
 use crate::request::{ResourceRef, WriteOptions};
-use crate::store::{RequestId, State};
+use crate::store::State;
 
 const CONDITION_TYPE: &str = "DisruptionTarget";
 const CONDITION_REASON: &str = "EvictionByEvictionAPI";
@@ -30,33 +32,19 @@ impl Registry {
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        let mark_options = WriteOptions { request_id: options.request_id.map(mark_request_id), ..options.clone() };
-        let request = ChangeRequest { resource, options: &mark_options, read_from: ReadFrom::MostRecent, version };
+        let request = ChangeRequest { resource, options, read_from: ReadFrom::MostRecent, version };
         let marked = self
             .change(&request, |old, context| mark_evicted(require_existing(old, resource)?, delete_options, context))
-            .await?
-            .object;
-        if !is_marked_evicted(&marked) {
-            // This is a retry of an eviction that already succeeded, and a new pod has taken the name.
-            return Err(Error::not_found(Kind::Pod, &resource.name));
+            .await?;
+        let delete_options = DeleteOptions { uid: marked.object.meta().uid.clone(), ..delete_options.clone() };
+        let reply = Reply::new(&marked, Vec::new());
+        let options = if reply.is_unchanged { options } else { &next_write(options) };
+        match self.delete(resource, &delete_options, "", options).await {
+            Ok(deleted) => Ok(Reply { is_unchanged: reply.is_unchanged && deleted.is_unchanged, ..reply }),
+            Err(error) if is_gone(&error) => Ok(reply),
+            Err(error) => Err(error),
         }
-        let delete_options = DeleteOptions { uid: marked.meta().uid.clone(), ..delete_options.clone() };
-        self.delete(resource, &delete_options, "", options).await?;
-        Ok(Reply::new(&marked, Vec::new()))
     }
-}
-
-/// Derives the request ID of the write that adds the condition. The deletion uses the original ID.
-fn mark_request_id(mut id: RequestId) -> RequestId {
-    if let Some(last) = id.last_mut() {
-        *last ^= 1;
-    }
-    id
-}
-
-fn is_marked_evicted(pod: &Object) -> bool {
-    let Object::Pod(pod) = pod else { return false };
-    pod_condition(pod, CONDITION_TYPE).is_some_and(|condition| condition.reason == CONDITION_REASON)
 }
 
 /// Decides the first write of an eviction: adds the condition and charges the budget.

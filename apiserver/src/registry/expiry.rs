@@ -8,8 +8,7 @@ use squall_api::kinds::last_seen;
 use squall_api::{Error, Kind, Object};
 use uuid::Uuid;
 
-use super::attempt::Attempt;
-use super::transaction::{TransactionDraft, WriteOutcome, compare_revision, removal};
+use super::transaction::{TransactionDraft, compare_revision, removal};
 use super::{Registry, decode_stored};
 use crate::front::fairness::acquire_turn;
 use crate::keys;
@@ -47,8 +46,7 @@ impl Registry {
         let change =
             TransactionDraft { compares: vec![compare_revision(&key, revision)], writes: removal(&key, &event) };
         let id = Uuid::new_v4().into_bytes();
-        let written = self.write(change, id, Attempt::Change(0), &WriteOptions::default()).await?;
-        Ok(matches!(written, WriteOutcome::Applied(_)))
+        Ok(self.propose(change, id, &WriteOptions::default()).await?.applied().is_some())
     }
 }
 

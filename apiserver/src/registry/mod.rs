@@ -7,13 +7,12 @@
 //! - `ownership` updates `managedFields`, `service` reserves IPs and node ports, and `quota` charges quotas.
 //! - `grants` caches the stored RBAC objects. `definitions` caches the CRDs, and `establishing` reconciles the CRDs.
 //! - `transaction` builds the transaction that the store executes. `fence` rejects writes from a controller that has
-//!   lost its leader election. `dedup` detects retried requests.
+//!   lost its leader election. `dedup` executes a repeated request once.
 //! - `background` runs the background tasks. Among these, `bootstrap` creates the initial objects, and `contact`
 //!   detects a lost quorum.
 
 mod accounts;
 mod api_services;
-mod attempt;
 mod background;
 mod bootstrap;
 mod change;
@@ -69,6 +68,7 @@ use crate::request::{ResourceRef, ServedKind};
 use crate::tokens::Tokens;
 
 pub use api_services::{CUSTOM_GROUP_PRIORITY, CUSTOM_VERSION_PRIORITY, api_service, api_services, built_in_priority};
+pub use dedup::{Progress, reply_lost_error};
 pub use definitions::definition_key;
 pub use freshness::{Freshness, VersionOptions, WatchStart};
 pub use page::Continuation;

@@ -16,7 +16,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::change::{ChangeRequest, ReadFrom};
 use super::transaction::{TransactionDraft, compare_revision, put, revision_of};
-use super::{Freshness, Registry, decode_stored};
+use super::{Registry, decode_stored};
 use crate::admission;
 use crate::keys;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
@@ -39,7 +39,7 @@ struct Charge {
 }
 
 impl Charges {
-    /// Adds the quota updates to a transaction. Their comparisons follow those that the transaction already has.
+    /// Adds the quota updates to a transaction.
     pub(super) fn add_to(&self, change: &mut TransactionDraft) -> Result<(), Error> {
         for Charge { read, charged } in &self.quotas {
             let key = keys::object(Kind::ResourceQuota, &read.meta().namespace, &read.meta().name);
@@ -52,27 +52,15 @@ impl Charges {
 
 impl Registry {
     /// Computes the quota updates for a change from `old` to `new`, or fails if a quota rejects the change.
-    /// `try_number` counts the attempts of the change. Attempt 0 uses this apiserver's local state.
-    pub(super) async fn charge(
-        &self,
-        old: Option<&Object>,
-        new: Option<&Object>,
-        try_number: usize,
-    ) -> Result<Charges, Error> {
+    pub(super) async fn charge(&self, old: Option<&Object>, new: Option<&Object>) -> Result<Charges, Error> {
         let now = self.now();
         let local_charges = || charges(&self.member().view().state(), old, new, now);
         // Most changes affect no quota and need not take the lock.
-        if matches!(local_charges(), Ok(quotas) if quotas.is_empty()) {
+        if local_charges()?.is_empty() {
             return Ok(Charges { quotas: Vec::new(), _guard: None });
         }
-        let guard = Some(self.inner.quota_lock.clone().lock_owned().await);
-        // If local state accepts the change, proceed, because the transaction detects a stale quota. A rejection must
-        // be confirmed with the most recent state.
-        if let (0, Ok(quotas)) = (try_number, local_charges()) {
-            return Ok(Charges { quotas, _guard: guard });
-        }
-        let quotas = charges(self.state(Freshness::MostRecent).await?.as_ref(), old, new, now)?;
-        Ok(Charges { quotas, _guard: guard })
+        let guard = self.inner.quota_lock.clone().lock_owned().await;
+        Ok(Charges { quotas: local_charges()?, _guard: Some(guard) })
     }
 
     /// Computes a ResourceQuota's status immediately if its spec is new or changed.

@@ -15,13 +15,10 @@ pub(super) struct Claims {
     acquired: Vec<Claim>,
     released: Vec<Claim>,
     owner: Bytes,
-    /// The claims for values that the user specified. A conflict on these is an error. For the other claims, the server
-    /// can allocate a different value.
-    explicit: Vec<Claim>,
 }
 
 impl Claims {
-    /// Adds the claims to a transaction. Their comparisons follow those that the transaction already has.
+    /// Adds the claims to a transaction.
     pub(super) fn add_to(&self, change: &mut TransactionDraft) {
         let free = |claim: &Claim| Compare { key: claim.key.clone(), target: Target::ModRevision(0) };
         change.compares.extend(self.acquired.iter().map(free));
@@ -29,15 +26,6 @@ impl Claims {
             self.acquired.iter().map(|claim| Write { key: claim.key.clone(), value: Some(self.owner.clone()) }),
         );
         change.writes.extend(self.released.iter().map(|claim| Write { key: claim.key.clone(), value: None }));
-    }
-
-    /// Handles a claim that another service acquired first. Fails if the user specified that value. Otherwise returns
-    /// `Ok`, and the caller retries.
-    pub(super) fn on_conflict(&self, index: usize, object: &Object) -> Result<(), Error> {
-        match self.acquired.get(index).filter(|claim| self.explicit.contains(claim)) {
-            Some(claim) => Err(claim.error(&object.meta().name)),
-            None => Ok(()),
-        }
     }
 }
 
@@ -70,7 +58,6 @@ impl Registry {
             acquired: without(&after, &before),
             released: without(&before, &after),
             owner: format!("{}/{}", service.metadata.namespace, service.metadata.name).into(),
-            explicit,
         })
     }
 }

@@ -1,72 +1,51 @@
-//! Builds and proposes store transactions, and reads back the resulting object.
+//! Builds and proposes store transactions.
 
 use std::pin::pin;
 
-use bytes::Bytes;
 use prost::Message;
 use squall_api::author::Author;
-use squall_api::decode::ExpectedKind;
-use squall_api::{Error, Kind, Object};
+use squall_api::{Error, Object};
 use squall_server::faults::mutants::Mutant;
 
-use super::attempt::Attempt;
-use super::{Registry, decode_stored, fence};
+use super::Registry;
 use crate::admission;
 use crate::request::WriteOptions;
 use crate::store::{Compare, Outcome, RequestId, Revision, State, Target, Transaction, Write};
 
 /// A transaction under construction.
+#[derive(Default)]
 pub(super) struct TransactionDraft {
     pub(super) compares: Vec<Compare>,
     pub(super) writes: Vec<Write>,
 }
 
-/// The result of a write.
-pub(super) enum WriteOutcome {
-    Applied(Revision),
-    /// The comparison at this index failed.
-    CompareFailed(usize),
-}
-
 impl Registry {
-    /// Proposes a transaction to Raft. One request may need several attempts, and `attempt` gives each of them its own
-    /// transaction ID.
-    pub(super) async fn write(
+    /// Proposes a transaction to Raft. Afterwards, this member's state is at least as recent as the call. If the ID was
+    /// used before, the outcome is that of the earlier transaction.
+    pub(super) async fn propose(
         &self,
-        change: TransactionDraft,
-        id: RequestId,
-        attempt: Attempt,
+        TransactionDraft { mut compares, writes }: TransactionDraft,
+        request_id: RequestId,
         options: &WriteOptions,
-    ) -> Result<WriteOutcome, Error> {
-        if self.is_read_only() {
-            return Err(Error::bad_request("this is the replay of a journal: nothing in it can be changed"));
-        }
-        if options.dry_run {
-            let state = self.member().view().state();
-            let failed = change.compares.iter().position(|compare| !state.holds(compare));
-            return Ok(failed.map_or(WriteOutcome::Applied(state.revision()), WriteOutcome::CompareFailed));
-        }
-        let TransactionDraft { mut compares, writes } = change;
-        // The fence comparison, which checks that the writer is still the elected leader, comes last.
-        let fence_index = compares.len();
+    ) -> Result<Outcome, Error> {
+        self.check_writable()?;
         if Mutant::NoConflicts.is_on() {
             compares.iter_mut().for_each(|compare| forget_revision(compare, self.member().view().state().as_ref()));
         }
-        if !Mutant::NoFencing.is_on() {
-            compares.extend(options.fence.as_ref().map(fence::require_latest));
-        }
         let author = self.author(options).encode_to_vec().into();
-        let transaction = Transaction { request_id: attempt.transaction_id(id), compares, writes, author };
+        let transaction = Transaction { request_id, compares, writes, author };
         let outcome = self.with_quorum(pin!(self.member().propose(transaction, self.deadline()))).await;
         if outcome.as_ref().is_err_and(Error::is_no_quorum) {
             self.member().metrics().record_proposal(crate::metrics::Outcome::Unconfirmed);
         }
-        match outcome? {
-            Outcome::Applied(revision) => Ok(WriteOutcome::Applied(revision)),
-            Outcome::CompareFailed(position, _) if position == fence_index => {
-                Err(Error::forbidden(Kind::Lease, "", "the writer is no longer the elected leader"))
-            }
-            Outcome::CompareFailed(position, _) => Ok(WriteOutcome::CompareFailed(position)),
+        outcome
+    }
+
+    /// Fails if this registry rejects all writes.
+    pub(super) fn check_writable(&self) -> Result<(), Error> {
+        match self.is_read_only() {
+            true => Err(Error::bad_request("this is the replay of a journal: nothing in it can be changed")),
+            false => Ok(()),
         }
     }
 
@@ -77,37 +56,6 @@ impl Registry {
             manager: options.field_manager.clone(),
             elected: options.fence.clone(),
             shown: options.shown,
-        }
-    }
-
-    /// Returns the object as it is stored after a write. `value` is the encoding of `new`.
-    ///
-    /// The object is read back for two reasons. A retried request must see what its first attempt wrote. Also, each
-    /// write of a transaction gets its own revision, so `revision` (that of the last write) may not be the object's
-    /// revision.
-    pub(super) fn read_back(
-        &self,
-        key: &str,
-        new: Object,
-        value: Option<&Bytes>,
-        revision: Revision,
-        options: &WriteOptions,
-    ) -> Result<Object, Error> {
-        let state = self.member().view().state();
-        match (state.get(key), options.dry_run) {
-            // The common case needs no decoding. A custom object is always decoded, because its CRD may have gained
-            // defaults.
-            (Some(entry), false) if value == Some(&entry.value) && new.version().is_none() => {
-                Ok(with_resource_version(new, entry.mod_revision))
-            }
-            (Some(entry), false) => {
-                let schema = self.schema_in(&state, new.kind(), new.version());
-                decode_stored(ExpectedKind { kind: new.kind(), version: schema.as_ref() }, entry)
-            }
-            // Kubernetes: a dry run returns the resource version of the object that it would replace.
-            (entry, true) => Ok(with_resource_version(new, entry.map_or(0, |entry| entry.mod_revision))),
-            // Another request has already deleted the object.
-            (None, false) => Ok(with_resource_version(new, revision)),
         }
     }
 }

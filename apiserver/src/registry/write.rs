@@ -15,8 +15,8 @@ use squall_api::patch::Patch;
 use squall_api::{Error, Kind, Object};
 use squall_proto::TYPE_PREFIX;
 
-use super::change::{ChangeOutcome, ChangeRequest, Decision, ReadFrom};
-use super::{Freshness, Registry, decode_stored};
+use super::change::{ChangeOutcome, ChangeRequest, Decision, Effect, ReadFrom};
+use super::{Registry, decode_stored};
 use crate::admission::{self, CreateContext};
 use crate::keys;
 use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
@@ -24,7 +24,7 @@ use crate::request::{Ownership, ResourceRef, Subresource, WriteOptions};
 /// The reply to a write.
 #[derive(Debug)]
 pub struct Reply {
-    /// The object after the write, or as it was before its removal.
+    /// The object as the write stored it, or as it was before its removal.
     pub object: Any,
     /// Messages for the user.
     pub warnings: Vec<String>,
@@ -32,11 +32,14 @@ pub struct Reply {
     pub deleted: bool,
     /// Whether the object is new.
     pub created: bool,
+    /// Whether the write found nothing to change.
+    pub is_unchanged: bool,
 }
 
 impl Reply {
-    pub(super) fn new(object: &Object, warnings: Vec<String>) -> Self {
-        Self { object: object.to_any(), warnings, deleted: false, created: false }
+    pub(super) fn new(outcome: &ChangeOutcome, warnings: Vec<String>) -> Self {
+        let is_unchanged = outcome.effect == Effect::Unchanged;
+        Self { object: outcome.object.to_any(), warnings, deleted: false, created: false, is_unchanged }
     }
 }
 
@@ -60,7 +63,7 @@ impl Registry {
         warnings.extend(admission::clean_metadata(&mut object, None));
         self.record_owner(None, &mut object, resource, options);
         self.admit(&mut object, &options.caller).await?;
-        let named = ResourceRef::object(resource.kind, &resource.namespace, &object.meta().name);
+        let named = ResourceRef { name: object.meta().name.clone(), ..resource.clone() };
         let request = ChangeRequest { resource: &named, options, read_from: ReadFrom::None, version: "" };
         let mut plugin_warnings = Vec::new();
         let created = self.change(&request, |_, context| {
@@ -75,13 +78,13 @@ impl Registry {
             Ok(new.into())
         });
         match created.await {
-            Ok(ChangeOutcome { object, .. }) => {
-                warnings.extend(object.warnings(None));
+            Ok(outcome) => {
+                warnings.extend(outcome.object.warnings(None));
                 warnings.extend(plugin_warnings);
-                Ok(Reply { created: true, ..Reply::new(&object, warnings) })
+                Ok(Reply { created: true, ..Reply::new(&outcome, warnings) })
             }
             // No attempt found a free name.
-            Err(error) if error.is(Reason::Conflict) && object.meta().name.is_empty() => {
+            Err(error) if error.is(Reason::AlreadyExists) && object.meta().name.is_empty() => {
                 Err(Error::already_exists(resource.kind, &object.meta().generate_name))
             }
             Err(error) => Err(error),
@@ -113,7 +116,7 @@ impl Registry {
                 new.object.meta_mut().resource_version.clear();
                 Box::pin(self.create(resource, new, options)).await
             }
-            other => other.map(|object| Reply::new(&object, warnings)),
+            other => other.map(|outcome| Reply::new(&outcome, warnings)),
         }
     }
 
@@ -133,8 +136,8 @@ impl Registry {
             warnings = admitted.warnings;
             Ok(admitted.object)
         });
-        let object = patched.await?;
-        reply_for(resource, object, warnings)
+        let outcome = patched.await?;
+        reply_for(resource, outcome, warnings)
     }
 
     /// Sets the number of replicas.
@@ -146,8 +149,8 @@ impl Registry {
     ) -> Result<Reply, Error> {
         let request =
             ChangeRequest { resource, options, read_from: ReadFrom::Local, version: &scale.metadata.resource_version };
-        let object = self.change_existing(&request, |old| self.admit_scale(resource, scale, old, options)).await?;
-        reply_for(resource, object, Vec::new())
+        let outcome = self.change_existing(&request, |old| self.admit_scale(resource, scale, old, options)).await?;
+        reply_for(resource, outcome, Vec::new())
     }
 
     fn admit_scale(
@@ -196,7 +199,7 @@ impl Registry {
                 let decoded = admission::apply_create(resource, config, manager(self.now()), options.validation)?;
                 self.create(resource, decoded, &write_options).await
             }
-            other => other.map(|changed| Reply::new(&changed.object, warnings)),
+            other => other.map(|changed| Reply::new(&changed, warnings)),
         }
     }
 
@@ -218,7 +221,7 @@ impl Registry {
             let decoded = admission::apply(old, &config, manager, on_conflict, options.validation)?;
             Ok(admission::update(decoded.object, old)?.into())
         });
-        reply_for(resource, applied.await?.object, Vec::new())
+        reply_for(resource, applied.await?, Vec::new())
     }
 
     /// Binds a pod to a node.
@@ -241,7 +244,7 @@ impl Registry {
             Object::Pod(pod) => Ok(Object::from(admission::apply_binding(pod, &binding, context.now)?).into()),
             _ => Err(resource.unsupported_verb("create")),
         });
-        Ok(Reply::new(&bound.await?.object, Vec::new()))
+        Ok(Reply::new(&bound.await?, Vec::new()))
     }
 
     /// Changes an existing object with `decide`, and returns the result.
@@ -249,10 +252,8 @@ impl Registry {
         &self,
         request: &ChangeRequest<'_>,
         mut decide: impl FnMut(&Object) -> Result<Object, Error>,
-    ) -> Result<Object, Error> {
-        let changed =
-            self.change(request, |old, _| decide(require_existing(old, request.resource)?).map(Decision::from));
-        Ok(changed.await?.object)
+    ) -> Result<ChangeOutcome, Error> {
+        self.change(request, |old, _| decide(require_existing(old, request.resource)?).map(Decision::from)).await
     }
 
     /// Checks that the object's namespace exists and is not being deleted.
@@ -263,15 +264,19 @@ impl Registry {
             return Ok(());
         }
         let key = keys::object(Kind::Namespace, "", &meta.namespace);
-        let mut state = self.member().view().state();
-        if state.get(&key).is_none() {
-            state = self.state(Freshness::MostRecent).await?;
+        let check = || {
+            let state = self.member().view().state();
+            let entry = state.get(&key).ok_or_else(|| Error::not_found(Kind::Namespace, &meta.namespace))?;
+            match decode_stored(Kind::Namespace, entry)?.meta().deletion_timestamp {
+                Some(_) => Err(Error::namespace_terminating(kind, &meta.name, &meta.namespace)),
+                None => Ok(()),
+            }
+        };
+        if check().is_ok() {
+            return Ok(());
         }
-        let entry = state.get(&key).ok_or_else(|| Error::not_found(Kind::Namespace, &meta.namespace))?;
-        match decode_stored(Kind::Namespace, entry)?.meta().deletion_timestamp {
-            Some(_) => Err(Error::namespace_terminating(kind, &meta.name, &meta.namespace)),
-            None => Ok(()),
-        }
+        self.confirm().await?;
+        check()
     }
 }
 
@@ -368,11 +373,17 @@ fn admit_update(
     Ok(Decoded { object, warnings })
 }
 
-fn reply_for(resource: &ResourceRef, mut object: Object, warnings: Vec<String>) -> Result<Reply, Error> {
-    if resource.subresource == Subresource::Scale {
-        return Ok(Reply { object: scale_any(&mut object)?, warnings, deleted: false, created: false });
+/// Returns the reply to a write of an object or of its scale.
+pub(super) fn reply_for(
+    resource: &ResourceRef,
+    mut outcome: ChangeOutcome,
+    warnings: Vec<String>,
+) -> Result<Reply, Error> {
+    let reply = Reply::new(&outcome, warnings);
+    match resource.subresource {
+        Subresource::Scale => Ok(Reply { object: scale_any(&mut outcome.object)?, ..reply }),
+        _ => Ok(reply),
     }
-    Ok(Reply::new(&object, warnings))
 }
 
 /// Returns the scale of an object, ready to send.

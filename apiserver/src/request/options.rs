@@ -13,6 +13,8 @@ use crate::store::RequestId;
 pub struct WriteOptions {
     /// Identifies retries of a request. The server generates an ID if it is missing.
     pub request_id: Option<RequestId>,
+    /// Whether the client chose the ID, so that other members may execute the same request.
+    pub is_repeatable: bool,
     /// The leader election that the writer won. If set, the write fails once another leader has been elected.
     pub fence: Option<Election>,
     /// The revisions that the writer's watch caches had reached. They are recorded with the change, to show what the

@@ -123,10 +123,9 @@ impl History {
         Ok(within.cloned().collect())
     }
 
-    /// Returns the value of a key before its removal, if the history still has it.
-    pub fn value_before_removal(&self, key: &str) -> Option<Bytes> {
-        let last = self.changes.iter().rev().find(|change| change.key.as_ref() == key)?;
-        last.previous.as_ref().filter(|_| last.value.is_none()).map(|entry| entry.value.clone())
+    /// Returns the change at a revision or, if that has been compacted, the oldest change.
+    pub fn first_since(&self, revision: Revision) -> Option<&Change> {
+        self.changes.get(self.changes.partition_point(|change| change.revision < revision))
     }
 }
 

@@ -68,9 +68,10 @@ impl State {
         requests: &mut RecentRequests,
         changes: &mut Vec<Change>,
     ) -> Outcome {
-        if let Some(outcome) = requests.outcome(&transaction.request_id) {
-            return outcome;
+        if let Some(record) = requests.get(&transaction.request_id) {
+            return record.outcome;
         }
+        let before = self.revision;
         let failed = transaction.compares.iter().position(|compare| !self.holds(compare));
         let outcome = match failed {
             Some(position) => Outcome::CompareFailed(position, self.revision),
@@ -81,7 +82,7 @@ impl State {
                 Outcome::Applied(self.revision)
             }
         };
-        requests.remember(transaction.request_id, outcome);
+        requests.remember(transaction.request_id, before, outcome);
         outcome
     }
 

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use arc_swap::ArcSwap;
-use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::watch;
 
@@ -108,10 +107,10 @@ impl View {
         self.history().after(revision, limit)
     }
 
-    /// Returns the last value of a removed key, if it is still known.
+    /// Returns the change at a revision or, if that has been compacted, the oldest change.
     #[must_use]
-    pub fn value_before_removal(&self, key: &str) -> Option<Bytes> {
-        self.history().value_before_removal(key)
+    pub fn first_change_since(&self, revision: Revision) -> Option<Change> {
+        self.history().first_since(revision).cloned()
     }
 
     /// Returns a receiver of the store's revision.

@@ -14,7 +14,7 @@ use squall_api::{Kind, Object};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::journal::v1::Shown;
 use squall_server::flags::TlsFlags;
-use squall_server::grpc::RARE_BOOKMARKS;
+use squall_server::grpc::{RARE_BOOKMARKS, REQUEST_AGE};
 use squall_server::identity::Caller;
 use squall_server::tls;
 use tokio::time::Instant;
@@ -24,7 +24,7 @@ use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
 use crate::bearer::{AuthChannel, Bearer};
-use crate::endpoints::{Connect, Endpoints, Origin, Route, over_tls};
+use crate::endpoints::{Connect, Endpoints, Origin, Route, connector};
 use crate::error::Error;
 use crate::exchange::Observer;
 use crate::failover::{Attempts, OnOutage};
@@ -109,7 +109,7 @@ impl Client {
             tls = tls.identity(Identity::from_pem(&entry.certificate, &entry.key));
         }
         let origin = Caller::of_pem(&entry.certificate).map(|caller| Origin { caller, link_port: None });
-        let endpoints = Endpoints::new(&entry.endpoints, over_tls(tls, route), origin)?;
+        let endpoints = Endpoints::new(&entry.endpoints, connector(tls, route), origin)?;
         Ok(Self::with_endpoints(endpoints.with_bearer(Bearer::new(&entry.token)?)))
     }
 
@@ -118,7 +118,7 @@ impl Client {
     pub fn for_component(endpoints: &[String], files: &TlsFlags, link_port: Option<u16>) -> Result<Self, Error> {
         let unreadable = |error| Error::Config(format!("{error:#}"));
         let connect =
-            over_tls(tls::client(files).map_err(unreadable)?, link_port.map_or(Route::Internal, Route::Proxied));
+            connector(tls::client(files).map_err(unreadable)?, link_port.map_or(Route::Internal, Route::Proxied));
         let origin = tls::caller(files).map_err(unreadable)?.map(|caller| Origin { caller, link_port });
         Endpoints::new(endpoints, connect, origin).map(Self::with_endpoints)
     }
@@ -372,8 +372,8 @@ impl Client {
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
-        let deadline = later(Instant::now(), self.deadline);
-        with_retries(deadline, || self.call_with_failover(deadline, &request, &call)).await
+        let start = Instant::now();
+        with_retries(later(start, self.deadline), || self.call_with_failover(start, &request, &call)).await
     }
 
     /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
@@ -381,13 +381,14 @@ impl Client {
     /// them lag, the call fails.
     async fn call_with_failover<Q: Clone, A, F>(
         &self,
-        deadline: Instant,
+        start: Instant,
         request: &Q,
         call: &impl Fn(usize, Stub, Request<Q>) -> F,
     ) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,
     {
+        let deadline = later(start, self.deadline);
         let mut attempts = Attempts::new(self.endpoints.len());
         let mut lagging = 0_usize;
         loop {
@@ -397,6 +398,10 @@ impl Client {
             let timeout = deadline.saturating_duration_since(Instant::now()).min(self.attempt_timeout());
             let mut attempt_request = self.new_request(request.clone())?;
             attempt_request.set_timeout(timeout);
+            if attempts.may_have_arrived() {
+                let age = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
+                attempt_request.metadata_mut().insert(REQUEST_AGE, age.into());
+            }
             // Boxed because the future is several kilobytes, which every caller would otherwise have to move.
             let response = Box::pin(call(index, client, attempt_request));
             let status = match tokio::time::timeout(timeout, response).await {

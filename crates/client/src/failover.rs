@@ -61,6 +61,11 @@ impl Attempts {
         }
     }
 
+    /// Returns whether one of the attempts may have reached an apiserver.
+    pub const fn may_have_arrived(&self) -> bool {
+        self.refused < self.count
+    }
+
     /// Returns whether the call must fail before its deadline.
     pub const fn is_hopeless(&self, on_outage: OnOutage) -> bool {
         match on_outage {

@@ -10,6 +10,7 @@ use squall_api::{Object, patch};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::operation::Write;
+use squall_server::grpc::REQUEST_AGE;
 use squall_server::traces::{Hop, Span};
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
@@ -354,8 +355,9 @@ impl Client {
         stub: Stub,
         request: Request<Write>,
     ) -> Result<Response<proto::ObjectReply>, Status> {
-        // A direct call has no overhead that a batch would save.
-        let Some(batcher) = self.batcher.as_ref().filter(|_| !stub.is_direct()) else {
+        // A direct call has no overhead that a batch would save, and a retry needs a header of its own.
+        let is_batched = !stub.is_direct() && !request.metadata().contains_key(REQUEST_AGE);
+        let Some(batcher) = self.batcher.as_ref().filter(|_| is_batched) else {
             return stub.write(request).await;
         };
         let impersonation = self.impersonation.as_deref().cloned();

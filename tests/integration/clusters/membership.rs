@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::time::{Duration, Instant};
 
 use squall_api::Kind;
 use squall_api::core::v1::ConfigMap;
 use squall_client::{Api, Client};
 use squall_cluster::MemberName;
-use squall_tests::{Lab, holds, wait_for};
+use squall_tests::{Lab, Scratch, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 
@@ -125,18 +124,27 @@ async fn removal_that_would_lose_quorum_is_rejected() {
     let members = lab.cluster.members().into_iter().take(3);
     let others: Vec<MemberName> = members.filter(|member| *member != leader).collect();
     lab.cluster.kill(others[0]).unwrap();
-    let killed = Instant::now();
-    // A member counts as available until it has been unresponsive for a few seconds.
-    let timed_out = || async { holds(killed.elapsed() > Duration::from_secs(3), killed.elapsed()) };
-    wait_for("the killed member to count as unavailable", timed_out).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let output = ctl.run(&format!("cluster remove {}", others[1])).await.unwrap();
-    let expected = "error: this removal would leave 2 voters, 1 responding: start the others, or remove them first\n";
+    let expected = "error: this change would leave 2 voters, 1 responding: start the others, or remove them first\n";
     assert_eq!((output.stderr.as_str(), output.code), (expected, 1));
+    ctl.succeed("create configmap after").await.unwrap();
     // The killed member can be removed, and then the other follower.
     for member in others {
         let output = ctl.run(&format!("cluster remove {member}")).await.unwrap();
         assert_eq!(output.code, 0, "{output:?}");
     }
     ctl.succeed("get namespaces").await.unwrap();
+}
+
+#[tokio::test]
+async fn check_fails_while_a_member_lacks_a_write() {
+    let (_scratch, ctl) = Scratch::new().unwrap();
+    for command in ["cluster up --detach --nodes 0", "fault cut raft-follower apiservers", "create configmap missed"] {
+        ctl.succeed(command).await.unwrap();
+    }
+    let output = ctl.run("cluster check").await.unwrap();
+    assert!(output.code == 1 && output.stderr.contains("not all apiservers have reached revision"), "{output:?}");
+    ctl.succeed("fault heal --all").await.unwrap();
+    ctl.wait_for_text("cluster check", "all 3 apiservers have the state").await.unwrap();
 }

@@ -239,7 +239,7 @@ fn restore(contents: &mut Contents, item: Item) -> io::Result<()> {
             0 => Outcome::Applied(request.revision),
             position => Outcome::CompareFailed(position.saturating_sub(1), request.revision),
         };
-        contents.requests.remember(id, outcome);
+        contents.requests.restore(id, outcome);
     }
     if let Some(change) = item.change {
         let value = change.value.map(|value| Bytes::copy_from_slice(&value));

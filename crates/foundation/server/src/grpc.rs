@@ -29,6 +29,10 @@ use crate::transport::{self, Duplex, Io};
 /// to resume. Such a client reopens the watch when it has to know how far its collection is complete.
 pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
 
+/// The request header of a retry, with the milliseconds since the first attempt. It lets an apiserver tell a write that it
+/// has never seen from one that it may have forgotten.
+pub const REQUEST_AGE: &str = "squall-request-age-ms";
+
 /// The request header with which a status request asks the apiserver to leave out its recent checksums.
 pub const WITHOUT_CHECKSUMS: &str = "squall-without-checksums";
 

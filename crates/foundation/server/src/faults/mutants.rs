@@ -22,6 +22,10 @@ pub enum Mutant {
     NoSync,
     /// An apiserver serves reads from its local state without checking that the state is up to date.
     LocalReads,
+    /// An apiserver decides on its local state alone that a write changes nothing or must be refused.
+    LocalRefusals,
+    /// An apiserver replies to a write with the latest version of the object, even if another client wrote it.
+    LatestReplies,
     /// A kubelet does not remove the containers of deleted pods.
     KeepZombies,
     /// A controller trusts the timestamps in a pod's status to tell how long the pod has been ready.
@@ -54,7 +58,7 @@ pub enum Mutant {
 
 impl Mutant {
     /// Every mutant.
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 23] = [
         Self::StaleReads,
         Self::NoFencing,
         Self::NoConflicts,
@@ -62,6 +66,8 @@ impl Mutant {
         Self::NoDraining,
         Self::NoSync,
         Self::LocalReads,
+        Self::LocalRefusals,
+        Self::LatestReplies,
         Self::KeepZombies,
         Self::TrustClocks,
         Self::TrustStatus,
@@ -89,6 +95,8 @@ impl Mutant {
             Self::NoDraining => "no-draining",
             Self::NoSync => "no-sync",
             Self::LocalReads => "local-reads",
+            Self::LocalRefusals => "local-refusals",
+            Self::LatestReplies => "latest-replies",
             Self::KeepZombies => "keep-zombies",
             Self::TrustClocks => "trust-clocks",
             Self::TrustStatus => "trust-status",
