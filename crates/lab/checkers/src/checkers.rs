@@ -78,6 +78,7 @@ impl Checkers {
             acknowledged: ledger.acknowledged(),
             unknown: ledger.unknown,
             reads: ledger.reads,
+            replies: ledger.replies,
             watched: ledger.watched(),
             longest_silence_seconds: ledger.longest_silence.as_secs_f64(),
             violations: ledger.violations,

@@ -12,6 +12,7 @@ use squall_api::{Kind, Object};
 use squall_client::{Api, Client, Error, Event, Reason, Selection, Watch};
 use tokio_util::sync::CancellationToken;
 
+use crate::contention;
 use crate::ledger::{Ledger, Segment};
 use crate::marker::mark;
 use crate::pace::pace;
@@ -115,7 +116,8 @@ impl Writer {
                 Err(error) => (false, format!("{error:#}")),
             },
             Err(error) => {
-                let is_ambiguous = error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout);
+                let is_ambiguous =
+                    [Reason::ServiceUnavailable, Reason::Timeout, Reason::Expired].iter().any(|it| error.is(*it));
                 (matches!(error, Error::Api(_)) && !is_ambiguous, error.to_string())
             }
         };
@@ -174,7 +176,7 @@ pub async fn run(
     let watches = (0..read_clients.watchers).map(|index| watch(client, index, ledger, &progress, stop_watches.clone()));
     let watching = join_all(watches);
     let requests = async {
-        tokio::join!(writing, reading);
+        tokio::join!(writing, reading, contention::run(client, ledger, &cancel));
         // The watches must deliver the last writes too.
         drop(tokio::time::timeout(WATCH_CATCH_UP_TIMEOUT, wait_for_watches(client, &progress)).await);
         stop_watches.cancel();

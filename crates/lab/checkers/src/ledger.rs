@@ -73,6 +73,8 @@ pub struct Ledger {
     pub unknown: u64,
     /// The number of reads.
     pub reads: u64,
+    /// The number of replies that were checked for linearizability.
+    pub replies: u64,
     /// The longest time without an acknowledged write.
     pub longest_silence: Duration,
 }
@@ -90,6 +92,7 @@ impl Ledger {
             acknowledged: Arc::default(),
             unknown: 0,
             reads: 0,
+            replies: 0,
             longest_silence: Duration::ZERO,
         }
     }

@@ -2,7 +2,8 @@
 //! manage processes, so it works with both real and simulated clusters.
 //!
 //! - The [`clients`] write, read and watch keys. The [`ledger`] records their responses, and finds inconsistencies.
-//! - `counter` has clients that increment a shared counter. [`Checkers`] runs all these clients together.
+//! - `counter` has clients that increment a shared counter. Those of `contention` compete with every verb, and
+//!   `linearizability` judges their whole replies. [`Checkers`] runs all these clients together.
 //! - [`traffic`] sends requests to a [`Destination`], such as the address of a [`service`], at a fixed rate or in a
 //!   closed loop. [`load`] sends and judges each request. [`closed_loop`] is such a loop for any kind of request.
 //! - [`Recorder`] records the history of the store, and [`agreement`] compares the apiservers.
@@ -13,10 +14,12 @@ pub mod agreement;
 mod checkers;
 pub mod clients;
 pub mod closed_loop;
+mod contention;
 mod counter;
 pub mod definitions;
 pub mod journal_files;
 pub mod ledger;
+mod linearizability;
 pub mod load;
 mod marker;
 mod pace;

@@ -15,6 +15,7 @@ use squall_apiserver::raft::{self, DataDirectory, LogLimits, Origin};
 use squall_apiserver::server::{self, ServerSetup};
 use squall_client::Client;
 use squall_platform::sim::{self, Command, Main, Process, State};
+use squall_server::faults::mutants::{self, Mutant};
 use tokio_util::sync::CancellationToken;
 
 use crate::disk::SimulatedDisk;
@@ -52,6 +53,7 @@ pub struct Machine {
     pub interface: Interface,
     /// The disk with the member's data.
     pub disk: SimulatedDisk,
+    mutant: Option<Mutant>,
 }
 
 /// A machine, and the process of its member.
@@ -80,11 +82,12 @@ impl Member {
 }
 
 /// Starts a member on each machine.
-pub fn start(links: &Links, lying_disks: bool) -> io::Result<Vec<Member>> {
+pub fn start(links: &Links, lying_disks: bool, mutant: Option<Mutant>) -> io::Result<Vec<Member>> {
     let machine = |number| Machine {
         name: format!("apiserver-{number}"),
         interface: Interface { address: Ipv4Addr::new(10, 0, 0, number + 1).into(), links: links.clone() },
         disk: SimulatedDisk::new(fastrand::u64(..), lying_disks),
+        mutant,
     };
     let machines: Vec<Machine> = (0..MEMBERS).map(machine).collect();
     MACHINES.set(machines.clone());
@@ -115,6 +118,7 @@ async fn serve() -> anyhow::Result<()> {
     let initial_members: BTreeMap<u64, String> = (1..).zip(machines.iter().map(Machine::url)).collect();
     let mut numbered = (1..).zip(&machines);
     let (id, machine) = numbered.find(|(_, one)| one.name == process.command().program).context("no such machine")?;
+    machine.mutant.map_or(Ok(()), |mutant| mutants::choose(mutant.as_str())).map_err(anyhow::Error::msg)?;
     let dir = DataDirectory::open(Arc::new(machine.disk.clone()), Path::new("/data"), id, Origin::New)?;
     let member = raft::Config {
         id,

@@ -22,6 +22,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::{Parser, ValueEnum};
+use squall_server::faults::mutants::{self, Mutant};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::prelude::*;
 
@@ -34,8 +35,8 @@ const STACK_BYTES: usize = 8 << 20;
 
 /// Simulate three apiservers under faults
 ///
-/// The seed determines everything that happens. Exit code 1 means that an acknowledged write was lost, a read returned
-/// stale data, a watch missed a change, or the apiservers' states differ. Exit code 2 means that a run did not finish.
+/// The seed determines everything that happens. Exit code 1 means that an acknowledged write was lost, a reply was
+/// not linearizable, a watch missed a change, or the apiservers' states differ. Exit code 2 means that a run did not finish.
 #[derive(Debug, Clone, Parser)]
 #[command(
     name = "simulation",
@@ -69,6 +70,10 @@ struct Arguments {
     /// Use disks that often acknowledge a sync without performing it, which loses acknowledged writes
     #[arg(long)]
     lying_disks: bool,
+
+    /// Disable one safety mechanism of the apiservers, such as local-refusals
+    #[arg(long, value_parser = mutants::find)]
+    mutant: Option<Mutant>,
 
     /// What to log in a run of one seed: a level, or `module=level` pairs separated by commas
     #[arg(long, default_value = "error,openraft=off")]
@@ -105,6 +110,7 @@ fn run_on_this_thread(arguments: &Arguments) -> (String, u8) {
         kinds: arguments.only.clone(),
         writers: arguments.writers,
         lying_disks: arguments.lying_disks,
+        mutant: arguments.mutant,
     };
     match run::run(plan) {
         Ok(report) => (report.to_string(), u8::from(!report.violations.is_empty())),
@@ -132,6 +138,7 @@ fn run_many_seeds(arguments: &Arguments) -> (String, u8) {
         arguments.only.iter().filter_map(|kind| Some(format!("--only={}", kind.to_possible_value()?.get_name()))),
     );
     forwarded_args.extend(arguments.lying_disks.then(|| "--lying-disks".to_owned()));
+    forwarded_args.extend(arguments.mutant.map(|mutant| format!("--mutant={}", mutant.as_str())));
     let seeds = arguments.seed..arguments.seed.saturating_add(arguments.count);
     match many::run(seeds, arguments.seconds.map_or(Duration::MAX, Duration::from_secs), &forwarded_args) {
         Ok(totals) => {

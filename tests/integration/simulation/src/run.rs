@@ -13,6 +13,7 @@ use squall_checkers::definitions::{CrdStats, churn_crd};
 use squall_checkers::ledger::Ledger;
 use squall_client::{Client, ResourceRef, wait_for};
 use squall_platform::sim;
+use squall_server::faults::mutants::Mutant;
 use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::fmt::format::Writer;
@@ -45,6 +46,8 @@ pub struct Plan {
     pub writers: usize,
     /// Whether to use disks that often acknowledge a sync without performing it. See [`crate::disk`].
     pub lying_disks: bool,
+    /// The safety mechanism that the apiservers lack.
+    pub mutant: Option<Mutant>,
 }
 
 /// The state that all members agree on at the end of a run.
@@ -60,6 +63,7 @@ pub struct Report {
     acknowledged: u64,
     unknown: u64,
     reads: u64,
+    replies: u64,
     watched: u64,
     faults: Vec<(Fault, u64)>,
     elapsed: Duration,
@@ -81,7 +85,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
 async fn simulate(plan: Plan) -> anyhow::Result<Report> {
     let started = Instant::now();
     let links = Links::start();
-    let members = cluster::start(&links, plan.lying_disks)?;
+    let members = cluster::start(&links, plan.lying_disks, plan.mutant)?;
     let client = cluster::client(&members, &links)?;
     let ledger = RefCell::new(Ledger::new(plan.writers * KEYS_PER_WRITER));
     let (prepared, stop) = (CancellationToken::new(), CancellationToken::new());
@@ -112,6 +116,7 @@ async fn simulate(plan: Plan) -> anyhow::Result<Report> {
         acknowledged: ledger.acknowledged(),
         unknown: ledger.unknown,
         reads: ledger.reads,
+        replies: ledger.replies,
         watched: ledger.watched(),
         faults: faults.injected.into_iter().collect(),
         elapsed: started.elapsed(),
@@ -164,11 +169,12 @@ impl fmt::Display for Report {
         let AgreedState { revision, hash } = self.state;
         write!(
             f,
-            "seed {seed}: {} writes, {} unknown, {} reads, {} events in {:.3} s; {:?}; {:?}; revision {revision}, \
+            "seed {seed}: {} writes, {} unknown, {} reads, {} contested replies, {} events in {:.3} s; {:?}; {:?}; revision {revision}, \
              hash {hash:016x}: {}",
             self.acknowledged,
             self.unknown,
             self.reads,
+            self.replies,
             self.watched,
             self.elapsed.as_secs_f64(),
             self.faults,

@@ -52,3 +52,13 @@ fn simulated_lying_disks_are_detected() {
         text(&output.stderr)
     );
 }
+
+#[test]
+fn simulated_untrue_replies_are_detected() {
+    for mutant in ["local-refusals", "latest-replies", "local-reads", "no-conflicts"] {
+        let mut runs = (0..10).map(|seed| simulate(&format!("--seed {seed} --mutant {mutant}")));
+        let is_detected =
+            runs.any(|output| output.status.code() == Some(1) && text(&output.stdout).contains("contested-"));
+        assert!(is_detected, "none of 10 seeds has detected {mutant}");
+    }
+}

@@ -13,6 +13,8 @@ pub struct CheckerResults {
     pub unknown: u64,
     /// The number of reads. No read may return stale data.
     pub reads: u64,
+    /// The number of replies to clients that compete for the same names. Each must follow from one order of all requests.
+    pub replies: u64,
     /// The number of increments of a shared counter. No increment may be lost or applied twice.
     pub steps: u64,
     /// The number of watch events. No event may be missed.
