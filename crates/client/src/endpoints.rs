@@ -161,8 +161,13 @@ pub enum Route {
     Proxied(u16),
 }
 
-/// Connects over TCP with TLS.
-pub fn over_tls(tls: ClientTlsConfig, route: Route) -> Connect {
+/// Connects over TCP with TLS. A `link_port` replaces the port of each apiserver, in order to reach the link proxy.
+pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
+    connector(tls, link_port.map_or(Route::External, Route::Proxied))
+}
+
+/// Connects over TCP with TLS, on a route.
+pub fn connector(tls: ClientTlsConfig, route: Route) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {
         let endpoint = endpoint.tls_config(tls.clone())?;
@@ -207,8 +212,7 @@ mod tests {
 
     #[tokio::test]
     async fn replace_ignores_empty_list() {
-        let endpoints =
-            Endpoints::new(&list("a b c"), over_tls(ClientTlsConfig::new(), Route::External), None).unwrap();
+        let endpoints = Endpoints::new(&list("a b c"), over_tls(ClientTlsConfig::new(), None), None).unwrap();
         endpoints.current.store(2, Ordering::Relaxed);
         endpoints.replace(&list("b")).unwrap();
         assert_eq!((endpoints.addresses(), endpoints.current().0), (list("b"), 0));
@@ -217,6 +221,6 @@ mod tests {
         endpoints.replace(&list("b d")).unwrap();
         endpoints.fail_over(endpoints.current().0);
         assert_eq!(endpoints.in_order().into_iter().map(|(address, _)| address).collect::<Vec<_>>(), list("d b"));
-        assert!(Endpoints::new(&[], over_tls(ClientTlsConfig::new(), Route::External), None).is_err());
+        assert!(Endpoints::new(&[], over_tls(ClientTlsConfig::new(), None), None).is_err());
     }
 }

@@ -16,3 +16,10 @@ fn old_subresource_method_works() {
     let path = ResourceRef::object(Kind::Pod, "default", "web").part("status").path();
     assert!(path.ends_with("/web/status"), "{path}");
 }
+
+#[test]
+fn connector_takes_an_optional_link_port() {
+    let connect: fn(tonic::transport::ClientTlsConfig, Option<u16>) -> squall_client::Connect = squall_client::over_tls;
+    let no_apiservers = squall_client::Client::connect(&[], connect(tonic::transport::ClientTlsConfig::new(), None));
+    assert!(no_apiservers.is_err());
+}
