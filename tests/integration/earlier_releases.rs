@@ -12,7 +12,7 @@ use std::process::Command;
 use serde_json::Value;
 use squall_client::Kubeconfig;
 use squall_tests::kubectl::Kubectl;
-use squall_tests::{Ctl, Rest, Scratch, holds, wait_for};
+use squall_tests::{Ctl, Rest, Scratch, holds, require, wait_for};
 use tokio::sync::Mutex;
 
 static SERIAL: Mutex<()> = Mutex::const_new(());
@@ -87,6 +87,18 @@ const COMMIT_7C5FFF9: Release = Release {
         ("get deployment web -o jsonpath={.spec.template.spec.containers[0].image}", "luksa/kubia:v1"),
         ("get pvc -o jsonpath={.items[*].metadata.name}", "data-db-0 data-db-1"),
         ("get job migrate -o jsonpath={.status.succeeded}", "1"),
+    ],
+    newly_running: &[],
+};
+
+const COMMIT_3031791: Release = Release {
+    name: "3031791",
+    dir: "squall-3031791",
+    snapshot: "3031791.snapshot",
+    queries: &[
+        ("get cm settings -o jsonpath={.data.a}", "3"),
+        ("get cm settings --at 113 -o jsonpath={.data.a}", "2"),
+        ("get nodes -o jsonpath={.items[*].metadata.name}", "node-0 node-2 node-3"),
     ],
     newly_running: &[],
 };
@@ -183,4 +195,45 @@ async fn data_from_7c5fff9_loads_with_its_journal_and_volumes() {
     }
     ctl.succeed(&format!("cluster down --dir {dir} --delete")).await.unwrap();
     COMMIT_7C5FFF9.assert_restores(&ctl).await;
+}
+
+#[tokio::test]
+async fn cluster_from_3031791_loads_with_its_fault() {
+    let _serial = SERIAL.lock().await;
+    let (_scratch, ctl) = COMMIT_3031791.unpack();
+    let dir = COMMIT_3031791.dir;
+    COMMIT_3031791.assert_opens(&ctl, dir).await;
+    ctl.succeed(&format!("fault heal --all --dir {dir}")).await.unwrap();
+    let image = format!("get pods -n shop -l app=tool -o jsonpath={{.items[*].spec.containers[0].image}} --dir {dir}");
+    ctl.wait_for_value(&image, "luksa/kubia:v1").await.unwrap();
+    ctl.succeed(&format!("cluster down --dir {dir} --delete")).await.unwrap();
+}
+
+#[tokio::test]
+async fn sweep_results_without_a_version_are_merged() {
+    let (scratch, ctl) = COMMIT_3031791.unpack();
+    let output = ctl.run("chaos merge sweep/1.json sweep/2.json -o json").await.unwrap();
+    assert_eq!(output.code, 3, "{output:?}");
+    let mut merged: Value = serde_json::from_str(&output.stdout).unwrap();
+    let stored: Value =
+        serde_json::from_slice(&std::fs::read(scratch.path().join("sweep/merged.json")).unwrap()).unwrap();
+    assert!(stored.as_object().unwrap().keys().all(|key| merged.get(key).is_some()), "{merged}");
+    assert_eq!((&merged["updates"], &merged["formatVersion"]), (&stored["updates"], &1.into()));
+    merged["formatVersion"] = 2.into();
+    std::fs::write(scratch.path().join("later.json"), merged.to_string()).unwrap();
+    let refused = ctl.run("chaos merge later.json").await.unwrap();
+    assert!(refused.code == 2 && refused.stderr.contains("format version 2"), "{refused:?}");
+}
+
+#[tokio::test]
+async fn download_cache_without_a_version_is_used() {
+    let (scratch, ctl) = COMMIT_3031791.unpack();
+    let tools = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/tools");
+    if !require("Helm", tools.join("helm").exists()) {
+        return;
+    }
+    let ctl = ctl.in_subdir("remote").with_env("XDG_CACHE_HOME", scratch.path().join("cache").to_str().unwrap());
+    let ctl = ctl.with_env("PATH", &format!("{}:{}", tools.display(), std::env::var("PATH").unwrap()));
+    let output = ctl.run("test new.yaml --from old.yaml --offline --only upgrade").await.unwrap();
+    assert!(output.code == 1 && !output.stdout.contains("--fetch"), "{output:?}");
 }

@@ -206,7 +206,7 @@ async fn measure_workloads(table: &mut Table) -> anyhow::Result<()> {
     let report = workloads::run(tempdir()?.path(), &options, 1_000, all, |_, _| ()).await?;
     for cost in report.workloads.iter().filter(|cost| cost.workload != workloads::Workload::Deployment) {
         for (quantity, ratio) in [("time", cost.time_ratio), ("CPU", cost.cpu_ratio)] {
-            let key = format!("{:?}: {quantity}", cost.workload);
+            let key = format!("{}: {quantity}", cost.workload.kind().info().kind);
             table.record(&key, &format!("{key} relative to a Deployment"), Unit::RatioToDeployment, ratio);
         }
     }

@@ -132,7 +132,7 @@ fn revision(object: &Object) -> u64 {
 }
 
 impl Workload {
-    fn kind(self) -> Kind {
+    pub(crate) fn kind(self) -> Kind {
         match self {
             Self::Deployment => Kind::Deployment,
             Self::StatefulSet => StatefulSet::kind(),

@@ -4,7 +4,7 @@
 //! - [`runner`] runs a scenario on a new cluster. The referee (the `squall-referee` crate) checks the recorded run, and
 //!   [`report`] formats the result.
 //! - [`simulator`] is the child process that runs a scenario on a virtual clock. [`wire`] encodes what it sends back.
-//! - [`random`] generates scenarios.
+//! - [`random`] generates scenarios, and [`series`] stores the results of many runs.
 //! - [`demo`] is a rollout under load, during which the Raft leader and the controller leader are killed.
 //! - [`soak`] is a long-running test of the store under faults.
 //! - [`tap`] intercepts individual API requests to inject faults into them.
@@ -24,6 +24,7 @@ pub mod runner;
 pub mod scenario;
 #[cfg(test)]
 mod schemas;
+pub mod series;
 pub mod simulator;
 pub mod soak;
 pub mod tap;

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use squall_collections::Order;
 use squall_lab::report::Summary;
 use squall_lab::runner::Backend;
+use squall_lab::series::FormatVersion;
 use squall_referee::verdict::{Outcome as Verdict, Reason};
 
 use crate::cell::{Finding, Outcome};
@@ -17,6 +18,9 @@ use crate::step::Step;
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Map {
+    /// The version of this format.
+    #[serde(default)]
+    pub format_version: FormatVersion<1>,
     /// The result in a few sentences.
     pub summary: Vec<String>,
     /// The program and its subcommand.

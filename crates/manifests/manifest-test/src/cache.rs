@@ -123,8 +123,8 @@ impl Cache {
     /// Returns the hash of a file's content. The hash is cached until the file changes.
     fn hash_of_file(&self, path: &Path) -> io::Result<Vec<u8>> {
         let now = path.metadata()?;
-        let identity = (path, now.dev(), now.ino(), now.len(), now.ctime(), now.ctime_nsec());
-        let key = Key::of(&[format!("{identity:?}").as_bytes()]);
+        let identity = format!("{} {} {} {} {}", now.dev(), now.ino(), now.len(), now.ctime(), now.ctime_nsec());
+        let key = Key::of(&[path.as_os_str().as_encoded_bytes(), identity.as_bytes()]);
         if let Some(hash) = self.get(key) {
             return Ok(hash);
         }

@@ -1,4 +1,7 @@
 //! The downloaded files in the user's cache directory.
+//!
+//! In format 1, an entry is the file `charts/1-HASH.tgz`, with the SHA-256 of its key. Entries from before the format had a
+//! number lack the prefix.
 
 use std::cmp::Reverse;
 use std::fs::{self, File, FileTimes};
@@ -10,16 +13,19 @@ use anyhow::Context;
 use ring::digest::{SHA256, digest};
 use squall_collections::Order;
 
+use super::Item;
 use crate::user_cache::user_cache;
 
+const FORMAT_VERSION: u32 = 1;
 /// The maximum number of entries. The least recently used are removed first.
 const MAX_ENTRIES: usize = 2_000;
 /// The maximum size of the cache.
 const MAX_BYTES: u64 = 1 << 30;
 
 /// Returns an entry that was stored at most `max_age` ago.
-pub fn read(key: &str, max_age: Duration) -> Option<Vec<u8>> {
-    let path = path_of(key)?;
+pub fn read(item: &Item, max_age: Duration) -> Option<Vec<u8>> {
+    let path = path_of(&item.key).filter(|path| path.exists());
+    let path = path.or_else(|| file_for("", item.unversioned_key.as_ref().unwrap_or(&item.key)))?;
     let file = File::open(&path).ok()?;
     let age = file.metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
     // A cache that is read-only is still of use.
@@ -51,6 +57,10 @@ pub fn store(key: &str, bytes: &[u8]) -> anyhow::Result<()> {
 }
 
 fn path_of(key: &str) -> Option<PathBuf> {
+    file_for(&format!("{FORMAT_VERSION}-"), key)
+}
+
+fn file_for(prefix: &str, key: &str) -> Option<PathBuf> {
     let hash: String = digest(&SHA256, key.as_bytes()).as_ref().iter().map(|byte| format!("{byte:02x}")).collect();
-    Some(user_cache()?.join("charts").join(hash + ".tgz"))
+    Some(user_cache()?.join("charts").join(format!("{prefix}{hash}.tgz")))
 }

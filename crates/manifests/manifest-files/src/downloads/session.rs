@@ -35,6 +35,8 @@ pub struct Item {
     pub source: String,
     /// What identifies the content in the cache.
     pub key: String,
+    /// The key in a cache without a format version, if it was different.
+    pub unversioned_key: Option<String>,
     /// Whether the key always means the same content.
     pub is_pinned: bool,
 }
@@ -95,7 +97,7 @@ impl Downloads {
         let load = async {
             let permission = self.permit(&item.source, is_offline);
             let max_age = if item.is_pinned || permission.is_err() { Duration::MAX } else { UNPINNED_LIFETIME };
-            if let Some(bytes) = cache::read(&item.key, max_age).filter(|bytes| check(bytes).is_ok()) {
+            if let Some(bytes) = cache::read(&item, max_age).filter(|bytes| check(bytes).is_ok()) {
                 return Ok(bytes.into());
             }
             permission?;

@@ -22,7 +22,7 @@ pub struct Parts {
 }
 
 /// The arm that sends requests to a workload and rolls it out.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, serde::Serialize)]
 pub struct WorkloadArm {
     /// The index of the workload.
     pub workload: usize,
@@ -37,7 +37,7 @@ pub struct WorkloadArm {
 }
 
 /// The range of steps in a [`WorkloadArm`] that belongs to the check. `start` and `end` are step indexes.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, serde::Serialize)]
 pub struct Window {
     /// The step at which the arms wait for each other. The check starts after it.
     pub start: usize,

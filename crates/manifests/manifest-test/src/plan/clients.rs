@@ -65,7 +65,7 @@ pub enum ClientKind {
 }
 
 /// The arm of an additional client.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, serde::Serialize)]
 pub struct ClientArm {
     /// The index of the workload.
     pub workload: usize,

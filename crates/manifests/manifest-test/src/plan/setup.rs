@@ -6,7 +6,7 @@ use squall_manifest_model::Shutdown;
 use crate::check::Check;
 
 /// How the cluster of a run differs from the usual one.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize)]
 pub enum Variant {
     /// The default cluster.
     #[default]
@@ -20,7 +20,7 @@ pub enum Variant {
 }
 
 /// The kind of cluster that runs a plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize)]
 pub struct Setup {
     /// How the cluster differs from the usual one.
     pub variant: Variant,

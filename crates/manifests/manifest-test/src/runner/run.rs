@@ -24,7 +24,7 @@ pub struct Run {
 
 impl Run {
     pub fn new(mut plan: Plan, number: usize, seed: u64, options: &Options) -> Self {
-        let key = || Key::of(&[format!("{plan:?}").as_bytes(), &seed.to_le_bytes()]);
+        let key = || Key::of(&[&plan.identity(), &seed.to_le_bytes()]);
         let key = (plan.setup.backend == Backend::Simulation).then(key);
         plan.scenario.dir = run_directory(&options.directory, number);
         Self { plan, number, seed, key }

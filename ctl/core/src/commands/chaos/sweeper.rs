@@ -82,6 +82,7 @@ impl Sweeper {
             grids.push(sweeper.record(update, first_backend, writes).await.context(operation)?);
         }
         let map = Map {
+            format_version: Default::default(),
             summary: Vec::new(),
             command: format!("{} chaos sweep", own_name()),
             arguments: arguments(args, namespace),

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use futures_util::FutureExt;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::boundary::Boundary;
 use crate::downloads::{Download, Item};
@@ -65,8 +65,13 @@ impl RemoteChart {
     pub async fn archive(&self, boundary: &Boundary) -> Download {
         let title = format!("the chart {self}");
         let arguments = self.arguments().map_err(|error| format!("{title} cannot be downloaded: {error}"))?;
-        let item =
-            Item { title, source: self.repository.clone(), key: format!("{self:?}"), is_pinned: self.is_pinned() };
+        let Self { repository, name, version, is_plain_http } = self;
+        let key = json!(["chart", repository, name, version, is_plain_http]).to_string();
+        let [source, name, version] = [repository, name, version].map(|text| json!(text));
+        let unversioned_key = Some(format!(
+            "RemoteChart {{ repository: {source}, name: {name}, version: {version}, is_plain_http: {is_plain_http} }}"
+        ));
+        let item = Item { title, source: repository.clone(), key, unversioned_key, is_pinned: self.is_pinned() };
         let download = async {
             let workspace = Workspace::default();
             let directory = workspace.directory()?;

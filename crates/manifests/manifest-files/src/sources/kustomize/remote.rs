@@ -93,6 +93,7 @@ impl Remote {
                     title: format!("the file {url}"),
                     source: segments.join("/"),
                     key: url.clone(),
+                    unversioned_key: None,
                     is_pinned: false,
                 }
             }
@@ -100,6 +101,7 @@ impl Remote {
                 title: format!("the revision {revision} of {repository}"),
                 source: repository.clone(),
                 key: format!("git {repository} {revision}"),
+                unversioned_key: None,
                 is_pinned: revision.len() >= 40 && revision.chars().all(|c| c.is_ascii_hexdigit()),
             },
         }
