@@ -159,6 +159,15 @@ impl Recorded {
         Ok(self.revision)
     }
 
+    /// Removes the initial state and the writes since the last call.
+    pub fn take(&mut self) -> (World, impl Iterator<Item = (u64, Author, Option<Change>)>) {
+        let writes = std::mem::take(&mut self.authors).into_iter();
+        (
+            std::mem::take(&mut self.start),
+            writes.map(|(revision, author)| (revision, author, self.changes.remove(&revision))),
+        )
+    }
+
     /// Returns the history of a range of revisions. Earlier changes become part of its initial state.
     pub fn history(&mut self, range: RangeInclusive<u64>) -> History {
         let start = std::mem::take(&mut self.start);

@@ -8,8 +8,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_collections::Order;
 
-use crate::history::{Author, History, World};
-use crate::invariants::{ALL, Invariant, Scope};
+use crate::history::{Author, Change, History, Transition, World};
+use crate::invariants::{ALL, Checker, Rule, Write};
 
 /// The result of judging a history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -52,38 +52,99 @@ impl Display for ViolationRecord {
 /// Checks a history against all invariants.
 #[must_use]
 pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
-    let mut violations = Vec::new();
-    for invariant in ALL {
-        let found = (invariant.check)(history).into_iter();
-        violations.extend(found.map(|finding| ViolationRecord {
-            revision: finding.revision,
-            writer: writer(invariant, history, finding.revision),
-            at: history.time_of(finding.revision),
-            invariant: invariant.rule.name,
-            message: finding.violation.to_string(),
-        }));
+    let mut judge = Judge::new(history.start.clone(), history.time_divisor);
+    judge.read(history, |_| {});
+    judge.finish(revisions).0
+}
+
+/// Checks changes one at a time, and keeps only the current state.
+pub struct Judge {
+    world: World,
+    second: Duration,
+    checkers: Vec<(Rule, Box<dyn Checker<String>>)>,
+    violations: Vec<ViolationRecord>,
+    changes: usize,
+    /// The revision and the time of the latest change.
+    latest: (u64, Duration),
+}
+
+impl Judge {
+    /// Starts at a state. For `time_divisor`, see [`History::time_divisor`].
+    #[must_use]
+    pub fn new(start: World, time_divisor: u32) -> Self {
+        let checkers = ALL.iter().map(|invariant| (invariant.rule, (invariant.checker)(&start))).collect();
+        Self::with_checkers(start, time_divisor, checkers)
     }
-    violations.order_by_key(|violation| violation.revision);
-    Judgement {
-        revisions,
-        changes: history.changes.len(),
-        invariants: ALL.iter().map(|invariant| invariant.rule.name).collect(),
-        violations,
+
+    pub(crate) fn with_checkers(
+        world: World,
+        time_divisor: u32,
+        checkers: Vec<(Rule, Box<dyn Checker<String>>)>,
+    ) -> Self {
+        let second = Duration::from_secs(1) / time_divisor.max(1);
+        Self { world, second, checkers, violations: Vec::new(), changes: 0, latest: (0, Duration::ZERO) }
+    }
+
+    /// Checks all changes of a history, and shows each to `visit`.
+    pub fn read(&mut self, history: &History, mut visit: impl FnMut(&Transition<'_>)) {
+        let mut authors = history.authors.iter().peekable();
+        for change in &history.changes {
+            while let Some((revision, author)) = authors.next_if(|(revision, _)| **revision <= change.revision) {
+                self.check_author(*revision, author);
+            }
+            let written = history.not_before(change.revision)..=history.not_after(change.revision);
+            visit(&self.check_change(change, history.authors.get(&change.revision), written));
+        }
+        authors.for_each(|(revision, author)| self.check_author(*revision, author));
+    }
+
+    /// Checks the author of the next write, whose change follows if its kind is recorded.
+    pub fn check_author(&mut self, revision: u64, author: &Author) {
+        for (rule, checker) in &mut self.checkers {
+            let found = checker.check_author(revision, author);
+            self.violations.extend(found.map(|message| record(rule, (revision, self.latest.1), Some(author), message)));
+        }
+    }
+
+    /// Checks the next change, which was made at some time in `written`.
+    pub fn check_change<'a>(
+        &'a mut self,
+        change: &'a Change,
+        author: Option<&Author>,
+        written: RangeInclusive<Duration>,
+    ) -> Transition<'a> {
+        let previous = self.world.apply(change);
+        (self.changes, self.latest) = (self.changes + 1, (change.revision, change.at));
+        let (not_before, not_after) = written.into_inner();
+        let (world, second) = (&self.world, self.second);
+        let write = Write { change, previous: previous.as_ref(), world, author, not_before, not_after, second };
+        for (rule, checker) in &mut self.checkers {
+            let found = checker.check_write(&write).into_iter().filter(|_| !write.is_by_user());
+            self.violations.extend(found.map(|message| record(rule, self.latest, author, message)));
+        }
+        Transition { change, previous, world }
+    }
+
+    /// Checks the final state, and returns it too.
+    #[must_use]
+    pub fn finish(mut self, revisions: RangeInclusive<u64>) -> (Judgement, World) {
+        for (rule, checker) in &self.checkers {
+            let found = checker.check_end(&self.world).into_iter();
+            self.violations.extend(found.map(|message| record(rule, self.latest, None, message)));
+        }
+        self.violations.order_by_key(|violation| violation.revision);
+        let invariants = self.checkers.iter().map(|(rule, _)| rule.name).collect();
+        (Judgement { revisions, changes: self.changes, invariants, violations: self.violations }, self.world)
     }
 }
 
-/// Returns the author of a write that violates an invariant.
-fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
-    let default_writer = invariant.rule.writer;
-    let author = match invariant.rule.scope {
-        Scope::EveryWrite => history.authors.get(&revision),
-        Scope::FinalState => None,
-    };
-    match author {
-        Some(Author { elected: Some(election), .. }) => format!("{default_writer} of {}", election.holder),
+fn record(rule: &Rule, (revision, at): (u64, Duration), author: Option<&Author>, message: String) -> ViolationRecord {
+    let writer = match author {
+        Some(Author { elected: Some(election), .. }) => format!("{} of {}", rule.writer, election.holder),
         Some(Author { elected: None, user, .. }) => user.clone(),
-        None => default_writer.to_owned(),
-    }
+        None => rule.writer.to_owned(),
+    };
+    ViolationRecord { revision, writer, at, invariant: rule.name, message }
 }
 
 /// The minimum and maximum pod counts in a part of a history. They are only reported and not checked, because pods may

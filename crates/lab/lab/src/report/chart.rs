@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use maud::{Markup, html};
 
-use super::series::{Point, series};
+use super::series::{Mark, Point, Timeline};
 use crate::runner::Record;
 use squall_referee::evidence::{ArmRecord, Lane, LeaderRole};
-use squall_referee::history::Subject;
 
 /// The number of colors for versions.
 pub const COLORS: usize = 5;
@@ -26,7 +25,7 @@ const MAX_POD_TICKS: usize = 6;
 
 /// Returns the image versions that occur in any arm, so that a version has the same color in every chart.
 pub fn versions(record: &Record) -> Vec<String> {
-    let points = record.arms.iter().flat_map(|arm| series(&record.history, arm.namespace()));
+    let points = record.arms.iter().flat_map(|arm| Timeline::of(record, arm.namespace()).points);
     let all: BTreeSet<String> = points.flat_map(|point| point.ready.into_keys()).collect();
     all.into_iter().collect()
 }
@@ -36,6 +35,7 @@ pub struct Chart<'a> {
     record: &'a Record,
     arm: &'a ArmRecord,
     points: Vec<Point>,
+    marks: Vec<Mark>,
     versions: Vec<String>,
     /// The largest number of pods.
     max_pods: usize,
@@ -44,11 +44,11 @@ pub struct Chart<'a> {
 impl<'a> Chart<'a> {
     /// Collects the data of one arm.
     pub fn new(record: &'a Record, arm: &'a ArmRecord) -> Self {
-        let points = series(&record.history, arm.namespace());
+        let Timeline { points, marks } = Timeline::of(record, arm.namespace());
         let ready = points.iter().map(|point| point.ready.values().sum::<usize>());
         let available = points.iter().map(|point| usize::try_from(point.available).unwrap_or(0));
         let max_pods = ready.chain(available).max().unwrap_or(0).max(1);
-        Self { record, arm, points, versions: versions(record), max_pods }
+        Self { record, arm, points, marks, versions: versions(record), max_pods }
     }
 
     /// Draws the chart as SVG.
@@ -173,16 +173,12 @@ impl<'a> Chart<'a> {
     }
 
     fn events(&self, y: f64) -> Markup {
-        let in_arm = self.record.history.changes.iter().filter_map(|change| match &change.object {
-            Subject::Event(event) if event.metadata.namespace == self.arm.namespace() => Some((change.at, event)),
-            _ => None,
-        });
         html! {
-            @for (at, event) in in_arm {
-                @let class = if event.r#type == "Warning" { "warning" } else { "event" };
-                @let x = self.x(at);
+            @for Mark { at, is_warning, text } in &self.marks {
+                @let class = if *is_warning { "warning" } else { "event" };
+                @let x = self.x(*at);
                 line class=(class) x1=(format!("{x:.1}")) x2=(format!("{x:.1}")) y1=(y) y2=(y + ROW_HEIGHT) {
-                    title { (event.involved_object.kind) "/" (event.involved_object.name) " " (event.reason) ": " (event.message) }
+                    title { (text) }
                 }
             }
         }

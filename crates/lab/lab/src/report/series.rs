@@ -6,7 +6,12 @@ use std::time::Duration;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::names::image::NameParts;
 
-use squall_referee::history::{History, Subject, World};
+use squall_referee::history::{Subject, Transition, World};
+
+use crate::runner::Record;
+
+/// The number of time slots in a long timeline.
+const SLOTS: usize = 1_000;
 
 /// The pod counts at one time. They stay valid until the next point in the series.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,22 +26,75 @@ pub struct Point {
     pub available: i32,
 }
 
-/// Returns one point for each change of the pod counts in `namespace`.
-#[must_use]
-pub fn series(history: &History, namespace: &str) -> Vec<Point> {
-    let mut points = vec![point(&history.start, namespace, Duration::ZERO)];
-    history.walk(|step| {
-        let meta = step.change.object.meta();
-        if meta.namespace != namespace || matches!(step.change.object, Subject::Event(_) | Subject::EndpointSlice(_)) {
-            return;
+/// An Event, as a chart shows it.
+#[derive(Debug, Clone)]
+pub struct Mark {
+    /// The time since the start of the recording.
+    pub at: Duration,
+    /// Whether the Event is a warning.
+    pub is_warning: bool,
+    /// The object, the reason and the message.
+    pub text: String,
+}
+
+/// What the charts show of one namespace.
+#[derive(Debug, Clone)]
+pub struct Timeline {
+    /// One point for each change of the pod counts. The first is at time zero.
+    pub points: Vec<Point>,
+    /// The Events.
+    pub marks: Vec<Mark>,
+}
+
+impl Timeline {
+    /// Returns the timeline of a namespace in a run.
+    #[must_use]
+    pub fn of(record: &Record, namespace: &str) -> Self {
+        record.timelines.get(namespace).cloned().unwrap_or_else(|| {
+            let mut timeline = Self::new(&record.history.start, namespace);
+            record.history.walk(|step| timeline.observe(&step, namespace));
+            timeline
+        })
+    }
+
+    /// Starts at a state.
+    #[must_use]
+    pub fn new(start: &World, namespace: &str) -> Self {
+        Self { points: vec![point(start, namespace, Duration::ZERO)], marks: Vec::new() }
+    }
+
+    /// Follows the next change.
+    pub fn observe(&mut self, step: &Transition<'_>, namespace: &str) {
+        let at = step.change.at;
+        match &step.change.object {
+            object if object.meta().namespace != namespace => {}
+            Subject::EndpointSlice(_) => {}
+            Subject::Event(event) => {
+                let object = &event.involved_object;
+                let text = format!("{}/{} {}: {}", object.kind, object.name, event.reason, event.message);
+                self.marks.push(Mark { at, is_warning: event.r#type == "Warning", text });
+            }
+            _ => {
+                let next = point(step.world, namespace, at);
+                if self.points.last().is_none_or(|last| Point { at, ..last.clone() } != next) {
+                    self.points.push(next);
+                }
+            }
         }
-        let next = point(step.world, namespace, step.change.at);
-        let same = points.last().is_some_and(|last| Point { at: next.at, ..last.clone() } == next);
-        if !same {
-            points.push(next);
+    }
+
+    /// Bounds the size of a long timeline. It keeps the last point and the first mark in each of its time slots, which are
+    /// narrower than a pixel.
+    pub fn thin_out(&mut self, now: Duration) {
+        let slot = |at: Duration| at.as_nanos() * SLOTS as u128 / now.as_nanos().max(1);
+        if self.points.len() > 2 * SLOTS {
+            let later = self.points.split_off(1);
+            self.points.extend(later.chunk_by(|a, b| slot(a.at) == slot(b.at)).filter_map(<[_]>::last).cloned());
         }
-    });
-    points
+        if self.marks.len() > 2 * SLOTS {
+            self.marks.dedup_by_key(|mark| slot(mark.at));
+        }
+    }
 }
 
 fn point(world: &World, namespace: &str, at: Duration) -> Point {

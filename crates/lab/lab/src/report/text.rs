@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::series::{self, series};
+use super::series::{self, Timeline};
 use super::updates::{side_by_side, updates};
 use crate::runner::{ProgramLog, Record};
 use squall_referee::evidence::ArmRecord;
@@ -62,7 +62,7 @@ fn headline(record: &Record) -> String {
 }
 
 fn arm_lines(record: &Record, arm: &ArmRecord) -> Vec<String> {
-    let points = series(&record.history, arm.namespace());
+    let points = Timeline::of(record, arm.namespace()).points;
     let mut lines = vec![arm.name.clone()];
     let versions: BTreeSet<&String> = points.iter().flat_map(|point| point.ready.keys()).collect();
     for version in versions {
@@ -189,12 +189,13 @@ fn check_lines(record: &Record) -> Vec<String> {
     if let Some(checked) = &verdict.checked {
         lines.push(format!(
             "checkers: {} writes acknowledged and {} without a response, {} reads, {} watch events, \
-             {} counter steps: {} violations",
+             {} counter steps, {} contested replies: {} violations",
             checked.acknowledged,
             checked.unknown,
             checked.reads,
             checked.watched,
             checked.steps,
+            checked.replies,
             checked.violations.len()
         ));
     }
@@ -219,7 +220,7 @@ mod tests {
 
     #[test]
     fn series_at_returns_latest_point_before_time() {
-        let point = |at, active| super::super::Point {
+        let point = |at, active| series::Point {
             at: Duration::from_secs(at),
             ready: std::collections::BTreeMap::new(),
             active,

@@ -1,20 +1,24 @@
 //! Judges a cluster that a user has operated and broken by hand, from its journals and its log of faults.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::ensure;
-use squall_checkers::journal_files::{self, Journals};
+use squall_checkers::journal_files::{self, Coverage, Visitor};
 use squall_cluster::{Cluster, Role, TimingProfile};
 use squall_collections::Order;
-use squall_referee::evidence::{ArmRecord, CheckerResults};
-use squall_referee::history::{History, Subject};
-use squall_referee::verdict::{Evidence, Verdict, compute_verdict};
+use squall_referee::evidence::{ArmRecord, CheckerResults, Lane};
+use squall_referee::history::{Author, Change, History, Subject, World};
+use squall_referee::invariants::min_ready;
+use squall_referee::judge::Judge;
+use squall_referee::verdict::{DipFinder, Evidence, Review, Verdict, compute_verdict};
 
+use super::differences::Differences;
+use super::lanes::observe_controllers;
 use super::options::{Backend, FAST_TIMING_DIVISOR};
 use super::record::Record;
-use super::{differences, lanes};
 use crate::faults::manual_log::FaultLog;
+use crate::report::series::Timeline;
 
 /// A cluster has settled once it has run for this long without a fault and without a change.
 const QUIET_TIME: Duration = Duration::from_secs(3);
@@ -28,28 +32,27 @@ pub fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
     let apiservers = cluster.members().into_iter().filter(|member| member.role == Role::Apiserver);
     let directories = apiservers.map(|member| cluster.dir().join(format!("data/{member}/journal")));
     let directories: Vec<_> = directories.filter(|directory| directory.exists()).collect();
-    let Journals { revisions, history, start_ms, duration } = journal_files::read(&directories)?;
     let time_divisor = if options.timing == TimingProfile::Fast { FAST_TIMING_DIVISOR } else { 1 };
-    let history = History { time_divisor, ..history };
+    let (reader, Coverage { revisions, start_ms, duration, is_ordered }) =
+        journal_files::read(&directories, |start| Reader::new(start, time_divisor))?;
+    let Reader { judge, dips, differences, mut lanes, timelines, with_pods, last_change, .. } = reader;
+    let (mut judgement, end) = judge.finish(revisions);
+    judgement.violations.retain(|violation| is_ordered || violation.invariant != min_ready::RULE.name);
 
     let mut faults: Vec<_> =
         FaultLog::of(cluster.dir()).read(start_ms)?.into_iter().map(|fault| fault.record).collect();
     faults.retain(|fault| !fault.to.is_zero());
     faults.order_by_key(|fault| fault.from);
-    let last_changes =
-        history.changes.last().map(|change| change.at).into_iter().chain(faults.iter().map(|fault| fault.to));
+    let last_changes = last_change.into_iter().chain(faults.iter().map(|fault| fault.to));
     let is_settled = last_changes.max().is_some_and(|last| duration.saturating_sub(last) >= QUIET_TIME);
     // Without a quorum, the journal ends before the last faults do.
     let times = faults.iter().flat_map(|fault| [fault.from, fault.to]).filter(|time| *time != Duration::MAX);
     let duration = times.fold(duration, Duration::max);
     faults.iter_mut().for_each(|fault| fault.to = fault.to.min(duration));
 
-    let changed = history.changes.iter().filter(|change| matches!(change.object, Subject::Pod(_)));
-    let mut namespaces = BTreeSet::new();
-    namespaces.extend(changed.map(|change| change.object.meta().namespace.clone()));
-    let mut arms: Vec<ArmRecord> =
-        namespaces.into_iter().map(|name| ArmRecord { name, ..ArmRecord::default() }).collect();
-    let lanes = lanes::of_controllers(&history, duration);
+    let mut arms = Vec::from_iter(with_pods.into_iter().map(|name| ArmRecord { name, ..ArmRecord::default() }));
+    lanes.last_mut().into_iter().for_each(|lane| lane.to = duration);
+    let history = History { start: end.clone(), ..History::default() };
     let (verdict, history) = compute_verdict(Evidence {
         arms: &mut arms,
         faults: &faults,
@@ -57,7 +60,7 @@ pub fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         is_settled,
         agreed: Ok((0, 0)),
         checked: Ok(CheckerResults::default()),
-        recorded: Ok((revisions, history)),
+        recorded: Ok(Review { judgement, dips, end, history }),
         zombies: Vec::new(),
         unexpected_exit: None,
         lanes: &lanes,
@@ -78,7 +81,7 @@ pub fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         duration,
         // The apiservers' states were not compared.
         verdict: Verdict { agreed: None, ..verdict },
-        differences: differences::touched(&history, &faults),
+        differences: differences.finish(&faults),
         arms,
         faults,
         lanes,
@@ -87,7 +90,58 @@ pub fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         logs: Vec::new(),
         journal: directories.into_iter().next(),
         history,
+        timelines,
         application: None,
     }
     .with_history_hash())
+}
+
+/// Everything that is learned in the one pass over a journal, which may be too long to keep in memory.
+struct Reader {
+    start: World,
+    judge: Judge,
+    dips: DipFinder,
+    differences: Differences,
+    lanes: Vec<Lane>,
+    timelines: BTreeMap<String, Timeline>,
+    /// The namespaces that have had pods.
+    with_pods: BTreeSet<String>,
+    last_change: Option<Duration>,
+}
+
+impl Reader {
+    fn new(start: World, time_divisor: u32) -> Self {
+        let mut lanes = Vec::new();
+        observe_controllers(&mut lanes, &start, Duration::ZERO);
+        Self {
+            judge: Judge::new(start.clone(), time_divisor),
+            dips: DipFinder::new(&start),
+            differences: Differences::default(),
+            lanes,
+            timelines: BTreeMap::new(),
+            with_pods: start.pods().map(|pod| pod.metadata.namespace.clone()).collect(),
+            last_change: None,
+            start,
+        }
+    }
+}
+
+impl Visitor for Reader {
+    fn visit(&mut self, revision: u64, author: &Author, change: Option<&Change>) {
+        self.judge.check_author(revision, author);
+        let Some(change) = change else { return };
+        let step = self.judge.check_change(change, Some(author), change.at..=change.at);
+        self.dips.observe(&step);
+        self.differences.observe(&step);
+        self.last_change = Some(change.at);
+        let namespace = &change.object.meta().namespace;
+        match change.object {
+            Subject::Lease(_) => observe_controllers(&mut self.lanes, step.world, change.at),
+            Subject::Pod(_) => drop(self.with_pods.insert(namespace.clone())),
+            _ => {}
+        }
+        let timeline = self.timelines.entry(namespace.clone()).or_insert_with(|| Timeline::new(&self.start, namespace));
+        timeline.observe(&step, namespace);
+        timeline.thin_out(change.at);
+    }
 }

@@ -25,24 +25,43 @@ const MAX_WARNINGS: usize = 5;
 
 /// Returns one sentence for each difference.
 pub fn touched(history: &History, faults: &[FaultRecord]) -> Vec<String> {
-    let mut found: BTreeSet<&str> = faults.iter().filter_map(of_fault).collect();
-    let is_relevant = |subject: &Subject| matches!(subject, Subject::Node(_) | Subject::Deployment(_));
-    history.walk_where(is_relevant, |transition| found.extend(of_transition(&transition)));
-    let mut warnings = BTreeSet::new();
-    for change in &history.changes {
-        match &change.object {
-            Subject::Event(event) if event.reason == "NotAsInKubernetes" => warnings.extend([event.message.as_str()]),
+    let mut differences = Differences::default();
+    history.walk(|step| differences.observe(&step));
+    differences.finish(faults)
+}
+
+/// The differences that the changes so far have touched.
+#[derive(Default)]
+pub struct Differences {
+    found: BTreeSet<&'static str>,
+    warnings: BTreeSet<String>,
+}
+
+impl Differences {
+    pub fn observe(&mut self, step: &Transition<'_>) {
+        match &step.change.object {
+            Subject::Event(event) if event.reason == "NotAsInKubernetes" => {
+                self.warnings.insert(event.message.clone());
+                if self.warnings.len() > MAX_WARNINGS {
+                    self.warnings.pop_last();
+                }
+            }
             Subject::Pod(pod) if pod.metadata.deletion_timestamp.is_some() => {
                 let statuses = &pod.status.container_statuses;
                 let is_running = |status: &ContainerStatus| status.state.running.is_some();
                 let has_exit = statuses.iter().any(|status| status.state.terminated.is_some());
                 let is_partial = has_exit && statuses.iter().chain(&pod.status.init_container_statuses).any(is_running);
-                found.extend(is_partial.then_some(PARTIAL_EXIT));
+                self.found.extend(is_partial.then_some(PARTIAL_EXIT));
             }
-            _ => {}
+            _ => self.found.extend(of_transition(step)),
         }
     }
-    found.into_iter().chain(warnings.into_iter().take(MAX_WARNINGS)).map(str::to_owned).collect()
+
+    /// Returns one sentence for each difference.
+    pub fn finish(mut self, faults: &[FaultRecord]) -> Vec<String> {
+        self.found.extend(faults.iter().filter_map(of_fault));
+        self.found.into_iter().map(str::to_owned).chain(self.warnings).collect()
+    }
 }
 
 /// Only a fault that sends a signal has plain member names as victims, and harms a node.

@@ -13,7 +13,7 @@ use squall_cluster::{MemberName, leaders};
 use squall_platform::is_simulated;
 use squall_platform::task::JoinSet;
 use squall_referee::evidence::{Lane, LeaderRole};
-use squall_referee::history::{History, RevisionSample, Subject, World};
+use squall_referee::history::{RevisionSample, Subject, World};
 use squall_server::flags::LEASE;
 use squall_server::lean;
 
@@ -111,25 +111,16 @@ async fn follow_lease(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infall
     let leases = runner.state_reader.subscribe(|update| matches!(update.object, Subject::Lease(_)));
     loop {
         // While nobody holds the Lease, the last holder still counts as the leader.
-        if let Some((member, epoch)) = runner.state_reader.with_state(elected) {
-            extend(&mut log.lock().controllers, LeaderRole::Controllers, member.to_string(), epoch, runner.now());
-        }
+        runner.state_reader.with_state(|world| observe_controllers(&mut log.lock().controllers, world, runner.now()));
         leases.changed().await;
     }
 }
 
-/// Returns the periods of each controller leader in a history that lasts until `end`.
-pub fn of_controllers(history: &History, end: Duration) -> Vec<Lane> {
-    let mut lanes = Vec::new();
-    let mut observe = |world: &World, at| {
-        if let Some((member, epoch)) = elected(world) {
-            extend(&mut lanes, LeaderRole::Controllers, member.to_string(), epoch, at);
-        }
-    };
-    observe(&history.start, Duration::ZERO);
-    history.walk_where(|object| matches!(object, Subject::Lease(_)), |step| observe(step.world, step.change.at));
-    lanes.last_mut().into_iter().for_each(|lane| lane.to = end);
-    lanes
+/// Extends the periods of the controller leaders to the state at a time.
+pub fn observe_controllers(lanes: &mut Vec<Lane>, world: &World, at: Duration) {
+    if let Some((member, epoch)) = elected(world) {
+        extend(lanes, LeaderRole::Controllers, member.to_string(), epoch, at);
+    }
 }
 
 /// Returns the controller-manager that holds the Lease, and how often the Lease has changed hands.

@@ -15,6 +15,7 @@ use super::options::Backend;
 use super::record::{Note, NoteKind, Record};
 use super::view::{VersionPods, View};
 use super::writes::Write;
+use crate::report::series::{Mark, Point, Timeline};
 use crate::scenario::{Arm, ClusterConfig, Expectation, Images, Scenario, Step};
 use crate::wire::{Wire, encode, wire_enum, wire_json, wire_struct};
 
@@ -76,7 +77,11 @@ wire_struct! {
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,
         duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences, writes,
+        timelines,
     }
+    Timeline { points, marks }
+    Point { at, ready, active, available }
+    Mark { at, is_warning, text }
     Note { at, arm, text, kind }
     ProgramLog { pod, container, address, lines }
     ProgramLine { at, text }
@@ -177,7 +182,7 @@ mod tests {
             is_settled: true,
             agreed: Ok((7, u64::MAX)),
             checked: Ok(CheckerResults { acknowledged: 1, ..CheckerResults::default() }),
-            recorded: Ok((1..=7, history())),
+            recorded: Ok(squall_referee::verdict::Review::of(1..=7, history())),
             zombies: Vec::new(),
             unexpected_exit: None,
             lanes: &[],
@@ -186,6 +191,7 @@ mod tests {
         assert_eq!(verdict.referee.as_ref().unwrap().violations.len(), 2, "both pods are orphans");
         let kind = NoteKind::CommandStarted { args: vec!["get".to_owned()] };
         assert_survives(&Record {
+            timelines: Default::default(),
             scenario: "name".to_owned(),
             title: "title".to_owned(),
             explain: "explanation".to_owned(),

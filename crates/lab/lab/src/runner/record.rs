@@ -1,5 +1,6 @@
 //! The result of a scenario run, from which all reports are built.
 
+use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hasher};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,6 +17,7 @@ use squall_referee::verdict::Verdict;
 use super::losses::{LostConnections, ProgramLog};
 use super::options::Backend;
 use super::writes::Write;
+use crate::report::series::Timeline;
 use crate::wire::Wire;
 
 /// The result of running a scenario.
@@ -73,6 +75,9 @@ pub struct Record {
     /// Every recorded change of the store.
     #[serde(skip)]
     pub history: History,
+    /// What the charts show of each namespace, if the history was too long to keep.
+    #[serde(skip)]
+    pub timelines: BTreeMap<String, Timeline>,
     /// What the step `application` has seen, in the format of its driver.
     #[serde(skip)]
     pub application: Option<String>,

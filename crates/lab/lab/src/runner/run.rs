@@ -1,6 +1,7 @@
 //! Drives a run from start to finish: starts the cluster, records it, runs the scenario's arms (its concurrent step
 //! lists), and judges the result.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,7 +16,7 @@ use squall_platform::time::Instant;
 use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Problem};
 use squall_referee::history::{History, Subject, World};
 use squall_referee::invariants::{daemon_nodes, owners};
-use squall_referee::verdict::{self, Evidence};
+use squall_referee::verdict::{self, Evidence, Review};
 use squall_server::{direct, lean};
 use tokio_util::sync::CancellationToken;
 
@@ -97,13 +98,14 @@ impl StartedRun {
             is_settled: true,
             agreed: observed.agreed,
             checked: observed.checked,
-            recorded: observed.recorded,
+            recorded: observed.recorded.map(|(revisions, history)| Review::of(revisions, history)),
             zombies: observed.zombies,
             unexpected_exit,
             lanes: &observed.lanes,
             cpu: &observed.cpu,
         });
         Ok(Record {
+            timelines: BTreeMap::new(),
             journal: None,
             writes: std::mem::take(&mut runner.writes.lock()),
             differences: differences::touched(&history, &faults),

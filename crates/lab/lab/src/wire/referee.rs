@@ -35,7 +35,7 @@ wire_struct! {
     FaultRecord { arm, name, text, victims, from, to, receipt, harm }
     Receipt { took_effect, failed, text }
     Lane { role, leader, epoch, from, to }
-    CheckerResults { acknowledged, unknown, reads, steps, watched, longest_silence_seconds, violations }
+    CheckerResults { acknowledged, unknown, reads, replies, steps, watched, longest_silence_seconds, violations }
     CpuSample { from, to, ran, waited, available }
 
     Verdict { outcome, reasons, is_cluster_at_fault, referee, checked, dips, outages, unfinished, agreed, cpu }

@@ -96,8 +96,12 @@ impl World {
         let after = indexed_controller(object).filter(|_| change_type == ChangeType::Stored);
         if before != after {
             let uid = &object.meta().uid;
-            if let Some(controlled) = before.and_then(|controller| self.controlled.get_mut(controller)) {
-                controlled.remove(uid);
+            if let Some(controller) = before
+                && let Some(controlled) = self.controlled.get_mut(controller)
+                && controlled.remove(uid)
+                && controlled.is_empty()
+            {
+                self.controlled.remove(controller);
             }
             if let Some(controller) = after {
                 self.controlled.entry(controller.to_owned()).or_default().insert(uid.clone());

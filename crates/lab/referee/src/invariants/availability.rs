@@ -7,16 +7,16 @@
 //! A change of `replicas` during a rollout is an exception. Kubernetes then scales all ReplicaSets in proportion to their
 //! sizes, whether or not their pods are available.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 
 use serde::Serialize;
-use squall_api::apps::v1::ReplicaSet;
+use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::revision;
 
 use super::limits::Limits;
-use super::{Finding, Rule, Scope};
-use crate::history::{History, Subject, World};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a rollout never removes pods it needs for replicas - maxUnavailable",
@@ -57,12 +57,12 @@ struct PossibleStates {
     /// The lowest number of available pods that any version of the Deployment required.
     min_available: i32,
     /// For each state, the number of available pods of each ReplicaSet, by UID.
-    available: Vec<BTreeMap<String, i32>>,
+    available: BTreeSet<BTreeMap<String, i32>>,
 }
 
 impl PossibleStates {
     fn starting_at(world: &World, uid: &str, min_available: i32) -> Self {
-        Self { min_available, available: vec![available(world, uid)] }
+        Self { min_available, available: BTreeSet::from([available(world, uid)]) }
     }
 }
 
@@ -74,15 +74,14 @@ fn size(set: &ReplicaSet) -> i32 {
     set.spec.replicas.unwrap_or(1)
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut windows: BTreeMap<String, PossibleStates> = BTreeMap::new();
-    for deployment in history.start.deployments() {
-        let uid = deployment.metadata.uid.clone();
-        let window = PossibleStates::starting_at(&history.start, &uid, Limits::of(deployment).min_available);
-        windows.insert(uid, window);
-    }
-    let mut findings = Vec::new();
-    history.walk(|step| match &step.change.object {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    let window_of = |deployment: &Deployment| {
+        let uid = &deployment.metadata.uid;
+        (uid.clone(), PossibleStates::starting_at(start, uid, Limits::of(deployment).min_available))
+    };
+    let mut windows: BTreeMap<String, PossibleStates> = start.deployments().map(window_of).collect();
+    move |step: &Write<'_>| match &step.change.object {
+        Subject::Deployment(deployment) if step.is_removal() => windows.remove(&deployment.metadata.uid).and(None),
         Subject::Deployment(deployment) => {
             let uid = deployment.metadata.uid.clone();
             let min_available = Limits::of(deployment).min_available;
@@ -90,40 +89,38 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
                 .entry(uid.clone())
                 .or_insert_with(|| PossibleStates::starting_at(step.world, &uid, min_available));
             window.min_available = window.min_available.min(min_available);
+            None
         }
         Subject::ReplicaSet(set) => {
-            let Some(owner) = step.world.owner_of(set) else { return };
-            let uid = owner.metadata.uid.clone();
-            let Some(window) = windows.get_mut(&uid) else { return };
-            let before = match &step.previous {
+            let owner = step.world.owner_of(set)?;
+            let uid = &owner.metadata.uid;
+            let window = windows.get_mut(uid)?;
+            let before = match step.previous {
                 Some(Subject::ReplicaSet(previous)) => size(previous),
                 _ => 0,
             };
-            if size(set) == before {
-                window.available.push(available(step.world, &uid));
-                return;
+            if size(set) == before || step.is_by_user() {
+                window.available.insert(available(step.world, uid));
+                return None;
             }
-            if size(set) < before
-                && !follows_new_replicas(step.previous.as_ref(), set, step.world, &uid)
-                && let Some(remaining) = remaining_if_too_few(window, step.world, &uid, set, before)
-            {
-                let name = set.metadata.name.clone();
-                let deployment = owner.metadata.name.clone();
-                let violation = Violation {
-                    set: name,
-                    from: before,
-                    to: size(set),
-                    deployment,
-                    remaining,
-                    min_available: window.min_available,
-                };
-                findings.push(Finding { revision: step.change.revision, violation });
+            let window = std::mem::replace(
+                window,
+                PossibleStates::starting_at(step.world, uid, Limits::of(owner).min_available),
+            );
+            if size(set) > before || follows_new_replicas(step.previous, set, step.world, uid) {
+                return None;
             }
-            windows.insert(uid.clone(), PossibleStates::starting_at(step.world, &uid, Limits::of(owner).min_available));
+            Some(Violation {
+                set: set.metadata.name.clone(),
+                from: before,
+                to: size(set),
+                deployment: owner.metadata.name.clone(),
+                remaining: remaining_if_too_few(&window, step.world, uid, set, before)?,
+                min_available: window.min_available,
+            })
         }
-        _ => {}
-    });
-    findings
+        _ => None,
+    }
 }
 
 /// Returns whether a write adapts a ReplicaSet to a change of `replicas`, and leaves the Deployment at least that many pods.
@@ -160,10 +157,10 @@ fn remaining_if_too_few(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{deployment, history, messages, set};
+    use crate::invariants::fixtures::{deployment, findings, history, set};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     #[test]

@@ -6,8 +6,8 @@ use serde::Serialize;
 use squall_api::apps::v1::DaemonSet;
 
 use super::placement::{node_of, should_run_on};
-use super::{Finding, Rule, Scope};
-use crate::history::{History, World};
+use super::{Checker, FinalState, Rule, Scope};
+use crate::history::World;
 
 /// The rule for the final state.
 pub const RULE: Rule = Rule {
@@ -31,11 +31,8 @@ impl Display for Violation {
 }
 
 /// Finds each node that lacks a pod in the final state.
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut world = history.start.clone();
-    history.changes.iter().for_each(|change| drop(world.apply(change)));
-    let last = history.changes.last().map_or(0, |change| change.revision);
-    missing(&world).into_iter().map(|violation| Finding { revision: last, violation }).collect()
+pub(super) fn checker(_: &World) -> impl Checker<Violation> + use<> {
+    FinalState(missing)
 }
 
 /// Returns each eligible node that lacks a pod, with its DaemonSet.
@@ -57,7 +54,7 @@ pub fn missing(world: &World) -> Vec<Violation> {
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, node};
+    use crate::invariants::fixtures::{daemon_pod, daemon_set, findings, history, node};
 
     fn with_disk(name: &str, disk: &str) -> Subject {
         let Subject::Node(node) = node(name) else { unreachable!("it is a node") };
@@ -74,7 +71,7 @@ mod tests {
         let start = vec![set, with_disk("node-0", "ssd"), with_disk("node-1", "ssd"), with_disk("node-2", "hdd")];
         let with = |names: &[&str]| {
             let pods = names.iter().map(|name| daemon_pod(name, name, |_| {}));
-            messages(check(&history(start.clone().into_iter().chain(pods).collect())))
+            findings(checker, &history(start.clone().into_iter().chain(pods).collect()))
         };
         assert_eq!(with(&["node-0", "node-1"]), []);
         assert_eq!(with(&["node-1"]), [(5, "agent has no pod on node-0".to_owned())]);

@@ -7,9 +7,9 @@ use serde::Serialize;
 use squall_api::apps::v1::DaemonSet;
 
 use super::placement::{resolve_amount, should_run_on};
-use super::views::{PodAction, PodState, PodWrite, Pods, for_each_pod_write};
-use super::{Finding, Rule, Scope};
-use crate::history::{History, World};
+use super::views::{PodAction, PodState, PodWrite, Pods, check_pod_writes};
+use super::{Checker, Rule, Scope};
+use crate::history::World;
 
 pub const RULE: Rule = Rule {
     name: "a DaemonSet has one pod on each node, and a second one only within maxSurge",
@@ -44,16 +44,11 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    for_each_pod_write::<DaemonSet>(history, |write| {
-        if write.action == PodAction::Created
-            && let Some(violation) = write.violation_in_all_views(|set, pods| check_creation(write, set, pods))
-        {
-            findings.push(Finding { revision: write.revision, violation });
-        }
-    });
-    findings
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    check_pod_writes::<DaemonSet, _>(start, |write| match write.action {
+        PodAction::Created => write.violation_in_all_views(|set, pods| check_creation(write, set, pods)),
+        PodAction::Deleted => None,
+    })
 }
 
 /// Checks a pod creation against one version of the DaemonSet and one state of its pods that the controller may have
@@ -100,7 +95,7 @@ mod tests {
 
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, terminating};
+    use crate::invariants::fixtures::{daemon_pod, daemon_set, findings, history, terminating};
 
     fn surging(amount: i32) -> Subject {
         daemon_set(|set| {
@@ -115,7 +110,7 @@ mod tests {
     }
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     #[test]

@@ -8,9 +8,9 @@ use squall_api::apps::v1::DaemonSet;
 use squall_api::core::v1::Node;
 
 use super::placement::{resolve_amount, should_run_on};
-use super::views::{PodAction, PodWrite, Pods, for_each_pod_write};
-use super::{Finding, Rule, Scope};
-use crate::history::History;
+use super::views::{PodAction, PodWrite, Pods, check_pod_writes};
+use super::{Checker, Rule, Scope};
+use crate::history::World;
 
 pub const RULE: Rule = Rule {
     name: "a DaemonSet never leaves more nodes without a ready pod than its update allows",
@@ -43,16 +43,11 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    for_each_pod_write::<DaemonSet>(history, |write| {
-        if write.action == PodAction::Deleted
-            && let Some(violation) = write.violation_in_all_views(|set, pods| check_deletion(write, set, pods))
-        {
-            findings.push(Finding { revision: write.revision, violation });
-        }
-    });
-    findings
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    check_pod_writes::<DaemonSet, _>(start, |write| match write.action {
+        PodAction::Deleted => write.violation_in_all_views(|set, pods| check_deletion(write, set, pods)),
+        PodAction::Created => None,
+    })
 }
 
 /// Checks a pod deletion against one version of the DaemonSet and one state of its pods that the controller may have
@@ -106,7 +101,7 @@ fn allowed_unavailable(set: &DaemonSet, desired: usize) -> usize {
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{daemon_pod, daemon_set, history, messages, node, terminating, unready};
+    use crate::invariants::fixtures::{daemon_pod, daemon_set, findings, history, node, terminating, unready};
 
     #[test]
     fn deleting_second_ready_pod_is_violation() {
@@ -115,7 +110,7 @@ mod tests {
             let pods = ["node-0", "node-1", "node-2"].map(|node| daemon_pod(node, node, |_| {}));
             [daemon_set(|_| {})].into_iter().chain(nodes).chain(pods)
         };
-        let found = |more: Vec<Subject>| messages(check(&history(start().chain(more).collect())));
+        let found = |more: Vec<Subject>| findings(checker, &history(start().chain(more).collect()));
         assert_eq!(found(vec![daemon_pod("node-0", "node-0", terminating)]), []);
         let twice =
             found(vec![daemon_pod("node-0", "node-0", terminating), daemon_pod("node-1", "node-1", terminating)]);

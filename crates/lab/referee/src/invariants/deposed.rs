@@ -5,12 +5,12 @@
 use std::fmt::{self, Display};
 
 use serde::Serialize;
-use squall_api::author::{Election, election, same_lease};
+use squall_api::author::{Author, Election, election, same_lease};
 use squall_api::coordination::v1::Lease;
 use squall_api::meta::parse_resource_version;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule =
     Rule { name: "no leader writes after another has been elected", writer: "a controller", scope: Scope::EveryWrite };
@@ -42,36 +42,37 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let elections = elections(history);
-    let written = history.authors.iter().filter_map(|(revision, author)| Some((*revision, author.elected.as_ref()?)));
-    written.filter_map(|(revision, writer)| finding(&elections, revision, writer)).collect()
-}
-
-/// Returns every election with its revision. For an election before the start of the history, the revision of the
-/// Lease's last renewal is used. An election stays in the list even if its Lease is deleted.
-fn elections(history: &History) -> Vec<(u64, Election)> {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    // For an election before the start, the revision of the Lease's last renewal is used.
     let renewed = |lease: &Lease| parse_resource_version(&lease.metadata.resource_version).unwrap_or(u64::MAX);
-    let before = history.start.leases().map(|lease| (renewed(lease), election(lease)));
-    let stored = history.changes.iter().filter(|change| change.change_type == ChangeType::Stored);
-    let later = stored.filter_map(|change| match &change.object {
-        Subject::Lease(lease) => Some((change.revision, election(lease))),
-        _ => None,
-    });
-    before.chain(later).collect()
+    Elections(start.leases().map(|lease| (renewed(lease), election(lease))).collect())
 }
 
-fn finding(elections: &[(u64, Election)], revision: u64, writer: &Election) -> Option<Finding<Violation>> {
-    let before = elections.iter().rev().find(|(won_at, election)| *won_at < revision && same_lease(election, writer));
-    let (won_at, leader) = before.filter(|(_, leader)| leader != writer)?;
-    let violation = Violation {
-        writer: writer.holder.clone(),
-        transitions: writer.transitions,
-        successor: leader.holder.clone(),
-        successor_transitions: leader.transitions,
-        won_at: *won_at,
-    };
-    Some(Finding { revision, violation })
+/// The latest election of each Lease, with its revision. An election stays even if its Lease is deleted.
+struct Elections(Vec<(u64, Election)>);
+
+impl Checker<Violation> for Elections {
+    fn check_author(&mut self, revision: u64, author: &Author) -> Option<Violation> {
+        let writer = author.elected.as_ref()?;
+        let latest = self.0.iter().find(|(won_at, election)| *won_at < revision && same_lease(election, writer));
+        let (won_at, leader) = latest.filter(|(_, leader)| leader != writer)?;
+        Some(Violation {
+            writer: writer.holder.clone(),
+            transitions: writer.transitions,
+            successor: leader.holder.clone(),
+            successor_transitions: leader.transitions,
+            won_at: *won_at,
+        })
+    }
+
+    fn check_write(&mut self, write: &Write<'_>) -> Vec<Violation> {
+        if let (Subject::Lease(lease), false) = (&write.change.object, write.is_removal()) {
+            let new = election(lease);
+            self.0.retain(|(_, old)| !same_lease(old, &new));
+            self.0.push((write.change.revision, new));
+        }
+        Vec::new()
+    }
 }
 
 #[cfg(test)]
@@ -79,8 +80,8 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    use crate::history::{Author, Change};
-    use crate::invariants::fixtures::messages;
+    use crate::history::{Author, Change, ChangeType, History};
+    use crate::invariants::fixtures::findings;
 
     #[test]
     fn write_by_deposed_leader_is_violation() {
@@ -109,9 +110,9 @@ mod tests {
         let known = Change { object: Subject::Lease(known.into()), ..elected(2, "a", 1) };
         history.start.apply(&known);
         history.authors.extend([(1, by("b", 0)), (3, by("a", 1)), (4, by("a", 1)), (6, by("b", 2))]);
-        assert_eq!(messages(check(&history)), [], "every leader wrote in time");
+        assert_eq!(findings(checker, &history), [], "every leader wrote in time");
         history.authors.insert(7, by("a", 1));
         let message = "a wrote as the winner of election 1, but b had won election 2 at revision 5";
-        assert_eq!(messages(check(&history)), [(7, message.to_owned())]);
+        assert_eq!(findings(checker, &history), [(7, message.to_owned())]);
     }
 }

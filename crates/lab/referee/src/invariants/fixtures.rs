@@ -1,5 +1,6 @@
 //! Small objects and histories for the invariant tests.
 
+use std::fmt::Display;
 use std::time::Duration;
 
 use squall_api::apps::v1::{DaemonSet, Deployment, ReplicaSet, RollingUpdateDeployment, StatefulSet};
@@ -9,8 +10,9 @@ use squall_api::core::v1::{Node, Pod, PodCondition};
 use squall_api::intstr::IntOrString;
 use squall_api::metav1::v1::{OwnerReference, Time};
 
-use super::Finding;
-use crate::history::{Change, ChangeType, History, Subject};
+use super::{Checker, Described};
+use crate::history::{Change, ChangeType, History, Subject, World};
+use crate::judge::Judge;
 
 fn owner(uid: &str) -> Vec<OwnerReference> {
     vec![OwnerReference {
@@ -154,9 +156,15 @@ pub fn leader(holder: &str, pod_revision: u64) -> Author {
     }
 }
 
-/// Returns the revision and message of each finding.
-pub fn messages<V: ToString>(findings: Vec<Finding<V>>) -> Vec<(u64, String)> {
-    findings.into_iter().map(|finding| (finding.revision, finding.violation.to_string())).collect()
+/// Checks a history with one checker, and returns the revision and message of each violation.
+pub fn findings<V: Display + 'static, C: Checker<V> + 'static>(
+    checker: fn(&World) -> C,
+    history: &History,
+) -> Vec<(u64, String)> {
+    let checkers = vec![(super::surge::RULE, Box::new(Described(Box::new(checker(&history.start)))) as _)];
+    let mut judge = Judge::with_checkers(history.start.clone(), history.time_divisor, checkers);
+    judge.read(history, |_| {});
+    judge.finish(0..=0).0.violations.into_iter().map(|violation| (violation.revision, violation.message)).collect()
 }
 
 /// Returns a history that stores these objects, one per revision.

@@ -4,7 +4,7 @@
 //! Only the pod's node can confirm that the pod has stopped. A user may override this by force-deleting the pod. A
 //! controller must wait, however long the node is unreachable.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use serde::Serialize;
@@ -12,8 +12,8 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a StatefulSet never has two pods of one ordinal, not even on a node that is cut off",
@@ -43,30 +43,21 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut known: BTreeSet<&str> = history.start.pods().map(|pod| pod.metadata.uid.as_str()).collect();
+pub fn checker(_: &World) -> impl Checker<Violation> + use<> {
     // The pods that a controller removed too early, by namespace and name.
-    let mut removed_early: BTreeMap<(&str, &str), Violation> = BTreeMap::new();
-    let mut findings = Vec::new();
-    for change in &history.changes {
-        let Subject::Pod(pod) = &change.object else { continue };
-        if meta::controller_of(&pod.metadata).is_none_or(|owner| owner.kind != "StatefulSet") {
-            continue;
+    let mut removed_early: BTreeMap<(String, String), Violation> = BTreeMap::new();
+    move |step: &Write<'_>| {
+        let Subject::Pod(pod) = &step.change.object else { return None };
+        meta::controller_of(&pod.metadata).filter(|owner| owner.kind == "StatefulSet")?;
+        let name = (pod.metadata.namespace.clone(), pod.metadata.name.clone());
+        if !step.is_removal() {
+            return step.previous.is_none().then(|| removed_early.remove(&name))?;
         }
-        let name = (pod.metadata.namespace.as_str(), pod.metadata.name.as_str());
-        if change.change_type == ChangeType::Removed {
-            let author = history.authors.get(&change.revision).and_then(|author| author.elected.as_ref());
-            if let Some(leader) = author.filter(|_| may_run(pod)) {
-                let (pod, node) = (pod.metadata.name.clone(), pod.spec.node_name.clone());
-                removed_early.insert(name, Violation { pod, node, remover: leader.holder.clone() });
-            }
-        } else if known.insert(&pod.metadata.uid)
-            && let Some(violation) = removed_early.remove(&name)
-        {
-            findings.push(Finding { revision: change.revision, violation });
-        }
+        let leader = step.author?.elected.as_ref().filter(|_| may_run(pod))?;
+        let (pod, node) = (pod.metadata.name.clone(), pod.spec.node_name.clone());
+        removed_early.insert(name, Violation { pod, node, remover: leader.holder.clone() });
+        None
     }
-    findings
 }
 
 /// Returns whether a node may still run the pod. This is false for the pods of a deleted node, because they are marked
@@ -80,7 +71,8 @@ mod tests {
     use squall_api::author::Author;
 
     use super::*;
-    use crate::invariants::fixtures::{history, leader, messages, stateful_pod, stateful_set, terminating};
+    use crate::history::ChangeType;
+    use crate::invariants::fixtures::{findings, history, leader, stateful_pod, stateful_set, terminating};
 
     /// Returns the findings for replacing a pod that `author` removed.
     fn found(author: Author, change: fn(&mut Pod)) -> Vec<(u64, String)> {
@@ -90,7 +82,7 @@ mod tests {
         let mut history = history(subjects);
         history.changes[2].change_type = ChangeType::Removed;
         history.authors.insert(3, author);
-        messages(check(&history))
+        findings(checker, &history)
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! became available too early even with the most favorable times.
 //!
 //! A newly elected controller has not seen its pods become ready, so it relies on the times that their kubelets report.
-//! After an outage of the store, these are earlier than the writes. Such a pod may have been ready since its creation.
+//! After an outage of the store, these are earlier than the writes.
 //!
 //! The controller reads a cache, and tags each write with the revision that the cache had reached. It may still count a
 //! pod that became unready after that revision.
@@ -15,12 +15,15 @@ use std::fmt::{self, Display};
 use std::time::Duration;
 
 use serde::Serialize;
-use squall_api::kinds::is_pod_ready;
-use squall_api::meta;
+use squall_api::apps::v1::ReplicaSet;
+use squall_api::author::Election;
+use squall_api::core::v1::Pod;
+use squall_api::kinds::{is_pod_ready, pod_condition};
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
+/// The rule, which rests on the times of writes.
 pub const RULE: Rule = Rule {
     name: "a pod is available only after it has been ready for minReadySeconds",
     writer: "the ReplicaSet controller",
@@ -52,87 +55,114 @@ impl Display for Violation {
     }
 }
 
+/// The earliest time at which a pod can have become ready. `None` means before the history.
+#[derive(Clone, Copy)]
+struct Readiness {
+    /// For a controller that has seen the write.
+    written: Option<Duration>,
+    /// For a controller that relies on the kubelet's report.
+    reported: Option<Duration>,
+}
+
+/// The pods and ReplicaSets, by UID.
+#[derive(Default)]
+struct Tracker {
+    created: BTreeMap<String, Duration>,
+    ready: BTreeMap<String, Readiness>,
+    sets: BTreeMap<String, Observed>,
+}
+
+/// What the controller of a ReplicaSet may know.
+#[derive(Default)]
+struct Observed {
+    /// The election of the controller that last wrote the status.
+    election: Option<Election>,
+    /// The periods whose end that controller may not have seen yet.
+    unseen: Vec<PastReadiness>,
+}
+
 /// A period in which a pod was ready, and which has ended.
 struct PastReadiness {
     pod: String,
-    /// The earliest time at which it can have begun, or `None` if that was before the history.
-    since: Option<Duration>,
+    since: Readiness,
     /// The revision that ended it.
     until: u64,
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let second = Duration::from_secs(1) / history.time_divisor.max(1);
-    let mut ready_since: BTreeMap<String, Option<Duration>> = BTreeMap::new();
-    for pod in history.start.pods().filter(|pod| is_pod_ready(pod)) {
-        ready_since.insert(pod.metadata.uid.clone(), None);
-    }
-    let mut created = BTreeMap::new();
-    // For each ReplicaSet, the periods whose end its controller may not have seen yet.
-    let mut unseen: BTreeMap<String, Vec<PastReadiness>> = BTreeMap::new();
-    // For each ReplicaSet, the election of the controller that last wrote its status.
-    let mut observers = BTreeMap::new();
-    let mut findings = Vec::new();
-    history.walk(|step| match &step.change.object {
+pub(super) fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    let long_ago = Readiness { written: None, reported: None };
+    let ready = start.pods().filter(|pod| is_pod_ready(pod)).map(|pod| (pod.metadata.uid.clone(), long_ago));
+    let mut tracker = Tracker { ready: ready.collect(), ..Tracker::default() };
+    move |step: &Write<'_>| match &step.change.object {
         Subject::Pod(pod) => {
-            let uid = &pod.metadata.uid;
-            if step.previous.is_none() {
-                created.insert(uid.clone(), history.not_before(step.change.revision));
-            }
-            if step.change.change_type == ChangeType::Removed || !is_pod_ready(pod) {
-                if let Some((since, owner)) = ready_since.remove(uid).zip(meta::controller_of(&pod.metadata)) {
-                    let past = PastReadiness { pod: uid.clone(), since, until: step.change.revision };
-                    unseen.entry(owner.uid.clone()).or_default().push(past);
-                }
-            } else {
-                ready_since.entry(uid.clone()).or_insert_with(|| Some(history.not_before(step.change.revision)));
+            tracker.observe_pod(step, pod);
+            None
+        }
+        Subject::ReplicaSet(set) if step.is_removal() => tracker.sets.remove(&set.metadata.uid).and(None),
+        Subject::ReplicaSet(set) => tracker.check_status(step, set),
+        _ => None,
+    }
+}
+
+impl Tracker {
+    fn observe_pod(&mut self, step: &Write<'_>, pod: &Pod) {
+        let uid = &pod.metadata.uid;
+        if step.is_removal() {
+            self.created.remove(uid);
+        } else if step.previous.is_none() {
+            self.created.insert(uid.clone(), step.not_before);
+        }
+        if !step.is_removal() && is_pod_ready(pod) {
+            let reported = self.created.get(uid).map(|created| (*created + reported_age(pod)).min(step.not_before));
+            self.ready.entry(uid.clone()).or_insert(Readiness { written: Some(step.not_before), reported });
+        } else if let Some((since, set)) = self.ready.remove(uid).zip(step.world.set_of(pod)) {
+            let past = PastReadiness { pod: uid.clone(), since, until: step.change.revision };
+            self.sets.entry(set.metadata.uid.clone()).or_default().unseen.push(past);
+        }
+    }
+
+    fn check_status(&mut self, step: &Write<'_>, set: &ReplicaSet) -> Option<Violation> {
+        let before = match step.previous {
+            Some(Subject::ReplicaSet(previous)) if previous.status != set.status => previous.status.available_replicas,
+            _ => return None,
+        };
+        let observed = self.sets.entry(set.metadata.uid.clone()).or_default();
+        let seen = step.author.and_then(|author| author.shown).map_or(step.change.revision, |shown| shown.pods);
+        observed.unseen.retain(|past| past.until > seen);
+        let election = step.author.and_then(|author| author.elected.as_ref());
+        if observed.election.as_ref() != election {
+            observed.election = election.cloned();
+            observed.unseen.iter_mut().for_each(|past| past.since.written = past.since.reported);
+            for pod in step.world.pods_of(&set.metadata.uid) {
+                self.ready.get_mut(&pod.metadata.uid).into_iter().for_each(|since| since.written = since.reported);
             }
         }
-        Subject::ReplicaSet(set) if set.spec.min_ready_seconds > 0 => {
-            let min_ready = second * u32::try_from(set.spec.min_ready_seconds).unwrap_or(0);
-            let latest_time = history.not_after(step.change.revision);
-            let (before, is_new_status) = match &step.previous {
-                Some(Subject::ReplicaSet(previous)) => {
-                    (previous.status.available_replicas, previous.status != set.status)
-                }
-                _ => (0, false),
-            };
-            if !is_new_status {
-                return;
-            }
-            let author = history.authors.get(&step.change.revision);
-            let seen = author.and_then(|author| author.shown).map_or(step.change.revision, |shown| shown.pods);
-            let unseen = unseen.entry(set.metadata.uid.clone()).or_default();
-            unseen.retain(|past| past.until > seen);
-            let election = author.and_then(|author| author.elected.as_ref());
-            if observers.insert(set.metadata.uid.clone(), election).flatten() != election {
-                for past in unseen.iter_mut() {
-                    past.since = created.get(&past.pod).copied();
-                }
-                for pod in step.world.pods_of(&set.metadata.uid) {
-                    if let Some(since) = ready_since.get_mut(&pod.metadata.uid) {
-                        *since = created.get(&pod.metadata.uid).copied();
-                    }
-                }
-            }
-            let now = set.status.available_replicas;
-            let long_ready = step
-                .world
-                .pods_of(&set.metadata.uid)
-                .filter_map(|pod| ready_since.get_key_value(&pod.metadata.uid))
-                .chain(unseen.iter().map(|past| (&past.pod, &past.since)))
-                .filter(|(_, since)| since.is_none_or(|since| latest_time.saturating_sub(since) >= min_ready))
-                .map(|(uid, _)| uid)
-                .collect::<BTreeSet<_>>()
-                .len();
-            if now > before && now > i32::try_from(long_ready).unwrap_or(i32::MAX) {
-                let violation = Violation { set: set.metadata.name.clone(), counted: now, long_ready, min_ready };
-                findings.push(Finding { revision: step.change.revision, violation });
-            }
-        }
-        _ => {}
-    });
-    findings
+        let min_ready = step.second * u32::try_from(set.spec.min_ready_seconds).ok().filter(|seconds| *seconds > 0)?;
+        let counted = set.status.available_replicas;
+        let long_ready = step
+            .world
+            .pods_of(&set.metadata.uid)
+            .filter_map(|pod| self.ready.get_key_value(&pod.metadata.uid))
+            .chain(observed.unseen.iter().map(|past| (&past.pod, &past.since)))
+            .filter(|(_, since)| since.written.is_none_or(|since| step.not_after.saturating_sub(since) >= min_ready))
+            .map(|(uid, _)| uid)
+            .collect::<BTreeSet<_>>()
+            .len();
+        (counted > before && counted > i32::try_from(long_ready).unwrap_or(i32::MAX)).then(|| Violation {
+            set: set.metadata.name.clone(),
+            counted,
+            long_ready,
+            min_ready,
+        })
+    }
+}
+
+/// Returns how old a pod was at least when it became ready, according to its kubelet. The pod may have been dated up to a
+/// second before its creation was committed.
+fn reported_age(pod: &Pod) -> Duration {
+    let ready = pod_condition(pod, "Ready").map(|condition| condition.last_transition_time.timestamp());
+    let age = ready.map(|ready| ready.duration_since(pod.metadata.creation_timestamp.timestamp()));
+    age.and_then(|age| Duration::try_from(age).ok()).unwrap_or_default().saturating_sub(Duration::from_secs(1))
 }
 
 #[cfg(test)]
@@ -140,11 +170,15 @@ mod tests {
     use super::*;
     use squall_api::core::v1::PodCondition;
 
-    use crate::history::{Change, RevisionSample};
-    use crate::invariants::fixtures::{pod, set};
+    use crate::history::{Change, ChangeType, History, RevisionSample};
+    use crate::invariants::fixtures::{findings, leader, pod, set};
 
-    /// Returns the findings for a pod that became ready and was counted as available at these times, in milliseconds.
-    fn counted(ready_at: u64, counted_at: u64) -> Vec<Finding<Violation>> {
+    fn counted(ready_at: u64, counted_at: u64) -> Vec<(u64, String)> {
+        findings(checker, &history(ready_at, counted_at))
+    }
+
+    /// Returns the history of a pod that became ready and was counted as available at these times, in milliseconds.
+    fn history(ready_at: u64, counted_at: u64) -> History {
         let Subject::ReplicaSet(before) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
         let mut before = before.as_ref().clone();
         before.spec.min_ready_seconds = 10;
@@ -181,9 +215,36 @@ mod tests {
             RevisionSample { requested_at: at, responded_at: at, revision: revision(poll * 50) }
         };
         let samples = (0..40).map(sample).collect();
-        let history =
-            History { changes: changes.collect(), time_divisor: 10, revision_samples: samples, ..History::default() };
-        check(&history)
+        History { changes: changes.collect(), time_divisor: 10, revision_samples: samples, ..History::default() }
+    }
+
+    #[test]
+    fn new_leader_may_trust_only_the_time_that_the_kubelet_reported() {
+        // The pod is created at 0 s, and needs 30 s to become ready.
+        let counted_by_new_leader = |counted_at| {
+            let mut history = History { revision_samples: Vec::new(), ..history(30_000, counted_at) };
+            let Subject::Pod(ready) = &history.changes[1].object else { unreachable!("it is a pod") };
+            let mut ready = ready.as_ref().clone();
+            ready.status.conditions[0].last_transition_time.seconds = 30;
+            let created = Change { object: pod("a", "set"), revision: 2, ..history.changes[0].clone() };
+            history.changes[1].object = Subject::Pod(ready.into());
+            history.changes[1..].iter_mut().for_each(|change| change.revision += 1);
+            history.changes.insert(1, created);
+            let samples = history.changes.iter().map(|change| RevisionSample {
+                requested_at: change.at,
+                responded_at: change.at,
+                revision: change.revision,
+            });
+            let before_ready = Duration::from_millis(29_990);
+            history.revision_samples = samples.collect();
+            history
+                .revision_samples
+                .insert(2, RevisionSample { requested_at: before_ready, responded_at: before_ready, revision: 2 });
+            history.authors.insert(4, leader("successor", 3));
+            history.time_divisor = 1;
+            findings(checker, &history).len()
+        };
+        assert_eq!([32_000, 40_000].map(counted_by_new_leader), [1, 0]);
     }
 
     #[test]

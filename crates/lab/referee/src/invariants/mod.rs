@@ -2,7 +2,7 @@
 //!
 //! A controller reads from a cache that may be stale. A write is therefore accepted if it is correct for any state that
 //! the controller may have observed. That state cannot be older than the controller's last write or status report,
-//! because those show what it had already seen.
+//! because those show what it had already seen. A user's write violates no invariant.
 //!
 //! - `views` computes these states for the controllers that manage pods.
 //! - [`limits`], [`stateful_set_limits`], `placement` and `tally` read the limits and counts of objects.
@@ -14,7 +14,7 @@ mod daemon_unavailable;
 mod deposed;
 mod identity;
 pub mod limits;
-mod min_ready;
+pub mod min_ready;
 mod order;
 pub mod owners;
 mod placement;
@@ -33,11 +33,10 @@ mod volumes;
 #[cfg(test)]
 mod fixtures;
 
-use std::fmt::{self, Display};
+use std::fmt::Display;
+use std::time::Duration;
 
-use serde::Serialize;
-
-use crate::history::History;
+use crate::history::{Author, Change, ChangeType, Subject, World};
 
 /// The description of an invariant.
 #[derive(Debug, Clone, Copy)]
@@ -59,74 +58,131 @@ pub enum Scope {
     FinalState,
 }
 
-/// A write that violates a rule.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Finding<V> {
-    /// The revision of the write.
-    pub revision: u64,
-    /// The details of the violation.
-    pub violation: V,
-}
-
-/// An invariant: a rule and the function that finds violations.
+/// An invariant: a rule, and the constructor of its checker.
 pub struct Invariant {
     /// The rule's name, writer and scope.
     pub rule: Rule,
-    /// Finds each write that violates the rule.
-    pub check: fn(&History) -> Vec<Finding<Violation>>,
+    /// Returns a checker for the changes that follow a state.
+    pub checker: fn(&World) -> Box<dyn Checker<String>>,
 }
 
-/// Generates [`Violation`] and [`ALL`] from the modules above. Each module defines `RULE`, `Violation` and `check`.
+/// A change, with everything that is known about it.
+pub struct Write<'a> {
+    /// The change itself.
+    pub change: &'a Change,
+    /// The object before the change, or `None` if it was created.
+    pub previous: Option<&'a Subject>,
+    /// The whole state after the change.
+    pub world: &'a World,
+    /// Who made the change.
+    pub author: Option<&'a Author>,
+    /// A lower bound for the time of the write.
+    pub not_before: Duration,
+    /// An upper bound for the time of the write.
+    pub not_after: Duration,
+    /// How long a second of `minReadySeconds` lasts.
+    pub second: Duration,
+}
+
+impl Write<'_> {
+    /// Returns whether the object was removed.
+    #[must_use]
+    pub fn is_removal(&self) -> bool {
+        self.change.change_type == ChangeType::Removed
+    }
+
+    /// Returns whether the write is known to come from neither a controller-manager nor a kubelet. Kubernetes' own
+    /// controller-manager names no election, but it names itself as the field manager.
+    #[must_use]
+    pub fn is_by_user(&self) -> bool {
+        const CONTROLLER_MANAGER: &str = "kube-controller-manager";
+        self.author.is_some_and(|Author { elected, user, manager, .. }| {
+            let component =
+                user.strip_prefix("system:").is_some_and(|name| name == CONTROLLER_MANAGER || name.starts_with("node"));
+            elected.is_none() && !user.is_empty() && !component && manager != CONTROLLER_MANAGER
+        })
+    }
+}
+
+/// Finds the violations of one rule in a single pass. Its memory depends on the live objects, not on the length of the
+/// history. A function of a [`Write`] is a checker.
+pub trait Checker<V> {
+    /// Checks the author of a write, even if the kind of its object is not recorded.
+    fn check_author(&mut self, _revision: u64, _author: &Author) -> Option<V> {
+        None
+    }
+
+    /// Checks the next change.
+    fn check_write(&mut self, write: &Write<'_>) -> Vec<V>;
+
+    /// Checks the state after the last change.
+    fn check_end(&self, _world: &World) -> Vec<V> {
+        Vec::new()
+    }
+}
+
+impl<V, I: IntoIterator<Item = V>, F: FnMut(&Write<'_>) -> I> Checker<V> for F {
+    fn check_write(&mut self, write: &Write<'_>) -> Vec<V> {
+        self(write).into_iter().collect()
+    }
+}
+
+/// The checker of a rule about the final state.
+struct FinalState<V>(fn(&World) -> Vec<V>);
+
+impl<V> Checker<V> for FinalState<V> {
+    fn check_write(&mut self, _: &Write<'_>) -> Vec<V> {
+        Vec::new()
+    }
+
+    fn check_end(&self, world: &World) -> Vec<V> {
+        (self.0)(world)
+    }
+}
+
+/// A checker that reports violations as text.
+struct Described<V>(Box<dyn Checker<V>>);
+
+impl<V: Display> Checker<String> for Described<V> {
+    fn check_author(&mut self, revision: u64, author: &Author) -> Option<String> {
+        self.0.check_author(revision, author).as_ref().map(V::to_string)
+    }
+
+    fn check_write(&mut self, write: &Write<'_>) -> Vec<String> {
+        self.0.check_write(write).iter().map(V::to_string).collect()
+    }
+
+    fn check_end(&self, world: &World) -> Vec<String> {
+        self.0.check_end(world).iter().map(V::to_string).collect()
+    }
+}
+
+/// Generates [`ALL`] from the modules above. Each module defines `RULE`, `Violation` and `checker`.
 macro_rules! invariants {
-    ($($name:ident => $module:ident),* $(,)?) => {
-        /// The details of a violation of any invariant.
-        #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-        #[serde(rename_all = "camelCase")]
-        pub enum Violation {
-            $(#[doc = concat!("See `", stringify!($module), "`.")] $name($module::Violation),)*
-        }
-
-        impl Display for Violation {
-            fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                match self {
-                    $(Self::$name(violation) => violation.fmt(f),)*
-                }
-            }
-        }
-
+    ($($module:ident),* $(,)?) => {
         /// Every invariant.
         pub const ALL: &[Invariant] = &[
-            $(Invariant {
-                rule: $module::RULE,
-                check: |history| {
-                    let found = $module::check(history).into_iter();
-                    let typed = |finding: Finding<_>| Finding {
-                        revision: finding.revision,
-                        violation: Violation::$name(finding.violation),
-                    };
-                    found.map(typed).collect()
-                },
-            },)*
+            $(Invariant { rule: $module::RULE, checker: |start| Box::new(Described(Box::new($module::checker(start)))) },)*
         ];
     };
 }
 
 invariants! {
-    Surge => surge,
-    Availability => availability,
-    Replicas => replicas,
-    Revisions => revisions,
-    MinReady => min_ready,
-    Deposed => deposed,
-    Identity => identity,
-    Unavailable => unavailable,
-    Order => order,
-    DaemonSurge => daemon_surge,
-    DaemonUnavailable => daemon_unavailable,
-    DaemonNodes => daemon_nodes,
-    Runs => runs,
-    Successes => successes,
-    Schedule => schedule,
-    Volumes => volumes,
-    Owners => owners,
+    surge,
+    availability,
+    replicas,
+    revisions,
+    min_ready,
+    deposed,
+    identity,
+    unavailable,
+    order,
+    daemon_surge,
+    daemon_unavailable,
+    daemon_nodes,
+    runs,
+    successes,
+    schedule,
+    volumes,
+    owners,
 }

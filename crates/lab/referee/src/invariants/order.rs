@@ -8,9 +8,9 @@ use serde::Serialize;
 use squall_api::apps::v1::StatefulSet;
 
 use super::stateful_set_limits::{StatefulSetLimits, ordinal};
-use super::views::{PodAction, PodState, PodWrite, Pods, for_each_pod_write};
-use super::{Finding, Rule, Scope};
-use crate::history::History;
+use super::views::{PodAction, PodState, PodWrite, Pods, check_pod_writes};
+use super::{Checker, Rule, Scope};
+use crate::history::World;
 
 pub const RULE: Rule = Rule {
     name: "a StatefulSet with OrderedReady creates its pods in order and deletes them in reverse",
@@ -40,20 +40,17 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    for_each_pod_write::<StatefulSet>(history, |write| {
-        let found = write.violation_in_all_views(|set, pods| {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    check_pod_writes::<StatefulSet, _>(start, |write| {
+        write.violation_in_all_views(|set, pods| {
             let limits = StatefulSetLimits::of(set);
             let pod_ordinal = ordinal(&set.metadata.name, &write.pod.name).filter(|_| limits.is_ordered)?;
             match write.action {
                 PodAction::Created => check_creation(write, (set, &limits), pod_ordinal, pods),
                 PodAction::Deleted => check_deletion(write, (set, &limits), pod_ordinal, pods),
             }
-        });
-        findings.extend(found.map(|violation| Finding { revision: write.revision, violation }));
-    });
-    findings
+        })
+    })
 }
 
 /// A version of the StatefulSet and its limits.
@@ -112,10 +109,10 @@ fn first_unready(set: &StatefulSet, mut ordinals: Range<i64>, pods: &Pods) -> Op
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{history, messages, stateful_pod, stateful_set, terminating, unready};
+    use crate::invariants::fixtures::{findings, history, stateful_pod, stateful_set, terminating, unready};
 
     fn found(subjects: Vec<Subject>) -> Vec<String> {
-        messages(check(&history(subjects))).into_iter().map(|(_, text)| text).collect()
+        findings(checker, &history(subjects)).into_iter().map(|(_, text)| text).collect()
     }
 
     fn ready(ordinal: i64) -> Subject {

@@ -7,8 +7,8 @@ use squall_api::kinds::is_pod_active;
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{History, World};
+use super::{Checker, FinalState, Rule, Scope};
+use crate::history::World;
 
 /// The rule for the final state.
 pub const RULE: Rule = Rule {
@@ -36,11 +36,8 @@ impl Display for Violation {
 }
 
 /// Finds each orphaned object in the final state.
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut world = history.start.clone();
-    history.changes.iter().for_each(|change| drop(world.apply(change)));
-    let last = history.changes.last().map_or(0, |change| change.revision);
-    orphans(&world).into_iter().map(|violation| Finding { revision: last, violation }).collect()
+pub(super) fn checker(_: &World) -> impl Checker<Violation> + use<> {
+    FinalState(orphans)
 }
 
 /// Returns the objects whose owner is gone.
@@ -79,8 +76,8 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    use crate::history::{Change, ChangeType, Subject};
-    use crate::invariants::fixtures::{deployment, pod, set};
+    use crate::history::{Change, ChangeType, History, Subject};
+    use crate::invariants::fixtures::{deployment, findings, pod, set};
 
     #[test]
     fn orphaned_object_is_violation() {
@@ -89,7 +86,8 @@ mod tests {
         let stored = |object, revision| Change { change_type: ChangeType::Stored, ..removed(object, revision) };
         let mut changes =
             vec![stored(deployment(1, "1", "0"), 1), stored(set("set", 1, 0), 2), stored(pod("a", "set"), 3)];
-        let check = |changes: &[Change]| check(&History { changes: changes.to_vec(), ..History::default() }).len();
+        let check =
+            |changes: &[Change]| findings(checker, &History { changes: changes.to_vec(), ..History::default() }).len();
         // The owner references of these fixtures have no kind, so the owners are assumed to exist.
         assert_eq!(check(&changes), 0);
         changes.push(removed(deployment(1, "1", "0"), 4));

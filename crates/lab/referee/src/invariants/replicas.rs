@@ -6,8 +6,8 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 use squall_api::meta;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a ReplicaSet never creates more pods than desired",
@@ -35,45 +35,45 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
     // For each ReplicaSet UID, the desired size at each generation. Generations older than `observedGeneration` are
     // dropped.
     let mut sizes: BTreeMap<String, BTreeMap<i64, i32>> = BTreeMap::new();
-    for set in history.start.replica_sets() {
+    for set in start.replica_sets() {
         let size = set.spec.replicas.unwrap_or(1);
         sizes.entry(set.metadata.uid.clone()).or_default().insert(set.metadata.generation, size);
     }
-    let mut findings = Vec::new();
-    history.walk(|step| match &step.change.object {
+    move |step: &Write<'_>| match &step.change.object {
+        Subject::ReplicaSet(set) if step.is_removal() => sizes.remove(&set.metadata.uid).and(None),
         Subject::ReplicaSet(set) => {
             let by_generation = sizes.entry(set.metadata.uid.clone()).or_default();
             by_generation.insert(set.metadata.generation, set.spec.replicas.unwrap_or(1));
             // A controller that reports a generation has observed it and never acts on an older one.
             by_generation.retain(|generation, _| *generation >= set.status.observed_generation);
+            None
         }
-        Subject::Pod(pod) if step.previous.is_none() && step.change.change_type == ChangeType::Stored => {
-            let Some(owner) = meta::controller_of(&pod.metadata) else { return };
-            let Some(desired) = sizes.get(&owner.uid).and_then(|sizes| sizes.values().max()) else { return };
+        Subject::Pod(pod) if step.previous.is_none() && !step.is_removal() => {
+            let owner = meta::controller_of(&pod.metadata)?;
+            let desired = *sizes.get(&owner.uid)?.values().max()?;
             let active = i32::try_from(step.world.active_pods_of(&owner.uid).count()).unwrap_or(i32::MAX);
-            if active > *desired {
-                let pod = pod.metadata.name.clone();
-                let set = owner.name.clone();
-                let violation = Violation { pod, set, active, desired: *desired };
-                findings.push(Finding { revision: step.change.revision, violation });
-            }
+            (active > desired).then(|| Violation {
+                pod: pod.metadata.name.clone(),
+                set: owner.name.clone(),
+                active,
+                desired,
+            })
         }
-        _ => {}
-    });
-    findings
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{deployment, generation, history, messages, pod};
+    use crate::invariants::fixtures::{deployment, findings, generation, history, pod};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     #[test]

@@ -7,8 +7,8 @@ use serde::Serialize;
 use squall_api::apps::v1::ReplicaSet;
 use squall_api::revision::{revision, same_template};
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a Deployment has one ReplicaSet for each template, and its revisions increase",
@@ -41,26 +41,28 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
     // The highest revision that each Deployment has used so far, by UID.
     let mut highest: BTreeMap<String, i64> = BTreeMap::new();
-    for set in history.start.replica_sets() {
-        if let Some(owner) = history.start.owner_of(set) {
+    for set in start.replica_sets() {
+        if let Some(owner) = start.owner_of(set) {
             let known = highest.entry(owner.metadata.uid.clone()).or_default();
             *known = revision(set).max(*known);
         }
     }
-    let mut findings = Vec::new();
-    history.walk(|step| {
-        let Subject::ReplicaSet(set) = &step.change.object else { return };
-        let Some(owner) = step.world.owner_of(set) else { return };
+    move |step: &Write<'_>| {
+        let mut violations = Vec::new();
+        if step.is_removal() {
+            highest.remove(&step.change.object.meta().uid);
+        }
+        let Subject::ReplicaSet(set) = &step.change.object else { return violations };
+        let Some(owner) = step.world.owner_of(set) else { return violations };
         let uid = &owner.metadata.uid;
-        if step.change.change_type == ChangeType::Removed {
+        if step.is_removal() {
             // As in Kubernetes, the next revision is one more than the highest existing one.
             highest.insert(uid.clone(), step.world.sets_of(uid).map(revision).max().unwrap_or(0));
-            return;
+            return violations;
         }
-        let number = step.change.revision;
         let is_new = step.previous.is_none();
         let same = |other: &&ReplicaSet| {
             other.metadata.uid != set.metadata.uid
@@ -70,22 +72,20 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         if is_new && let Some(other) = step.world.sets_of(uid).find(same) {
             let set = set.metadata.name.clone();
             let deployment = owner.metadata.name.clone();
-            let violation = Violation::DuplicateTemplate { set, deployment, other: other.metadata.name.clone() };
-            findings.push(Finding { revision: number, violation });
+            violations.push(Violation::DuplicateTemplate { set, deployment, other: other.metadata.name.clone() });
         }
-        let before = match &step.previous {
+        let before = match step.previous {
             Some(Subject::ReplicaSet(previous)) => revision(previous),
             _ => 0,
         };
         let now = revision(set);
         let known = highest.entry(uid.clone()).or_default();
         if now != before && now != 0 && now <= *known {
-            let violation = Violation::NotIncreasing { set: set.metadata.name.clone(), revision: now, known: *known };
-            findings.push(Finding { revision: number, violation });
+            violations.push(Violation::NotIncreasing { set: set.metadata.name.clone(), revision: now, known: *known });
         }
         *known = now.max(*known);
-    });
-    findings
+        violations
+    }
 }
 
 #[cfg(test)]
@@ -94,10 +94,10 @@ mod tests {
     use squall_api::core::v1::Container;
     use squall_api::revision::REVISION;
 
-    use crate::invariants::fixtures::{deployment, history, messages, set};
+    use crate::invariants::fixtures::{deployment, findings, history, set};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     /// Returns a ReplicaSet of the Deployment with this image and revision.

@@ -12,8 +12,8 @@ use squall_api::core::v1::Pod;
 use squall_api::meta;
 
 use super::tally::{Tally, index};
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a Job counts each success once, and runs no index again after it",
@@ -68,32 +68,26 @@ impl Successes {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut jobs: BTreeMap<&str, Successes> = BTreeMap::new();
-    for job in history.start.jobs() {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    let mut jobs: BTreeMap<String, Successes> = BTreeMap::new();
+    for job in start.jobs() {
         let tally = Tally::of(job);
         let mut known = Successes { initial: tally.count(), tally, pods: BTreeSet::new() };
-        history.start.pods_of(&job.metadata.uid).for_each(|pod| known.record(pod));
-        jobs.insert(&job.metadata.uid, known);
+        start.pods_of(&job.metadata.uid).for_each(|pod| known.record(pod));
+        jobs.insert(job.metadata.uid.clone(), known);
     }
-    let mut pods: BTreeSet<&str> = history.start.pods().map(|pod| pod.metadata.uid.as_str()).collect();
-    let mut findings = Vec::new();
-    for change in history.changes.iter().filter(|change| change.change_type == ChangeType::Stored) {
-        let found = match &change.object {
-            Subject::Job(job) => check_count(job, jobs.entry(&job.metadata.uid).or_default()),
-            Subject::Pod(pod) => {
-                let is_new = pods.insert(&pod.metadata.uid);
-                let Some(owner) = meta::controller_of(&pod.metadata) else { continue };
-                let Some(known) = jobs.get_mut(owner.uid.as_str()) else { continue };
-                known.record(pod);
-                let rerun = index(pod).filter(|index| is_new && known.tally.has_index(*index));
-                rerun.map(|index| Violation::Rerun { job: owner.name.clone(), pod: pod.metadata.name.clone(), index })
-            }
-            _ => None,
-        };
-        findings.extend(found.map(|violation| Finding { revision: change.revision, violation }));
+    move |step: &Write<'_>| match &step.change.object {
+        object if step.is_removal() => jobs.remove(&object.meta().uid).and(None),
+        Subject::Job(job) => check_count(job, jobs.entry(job.metadata.uid.clone()).or_default()),
+        Subject::Pod(pod) => {
+            let owner = meta::controller_of(&pod.metadata)?;
+            let known = jobs.get_mut(&owner.uid)?;
+            known.record(pod);
+            let rerun = index(pod).filter(|index| step.previous.is_none() && known.tally.has_index(*index));
+            rerun.map(|index| Violation::Rerun { job: owner.name.clone(), pod: pod.metadata.name.clone(), index })
+        }
+        _ => None,
     }
-    findings
 }
 
 fn check_count(job: &Job, known: &mut Successes) -> Option<Violation> {
@@ -110,14 +104,14 @@ fn check_count(job: &Job, known: &mut Successes) -> Option<Violation> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, job, job_pod, messages};
+    use crate::invariants::fixtures::{findings, history, job, job_pod};
 
     fn succeeded(pod: &mut Pod) {
         "Succeeded".clone_into(&mut pod.status.phase);
     }
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     #[test]

@@ -1,17 +1,19 @@
 //! A CronJob creates at most one Job for each scheduled time, despite clock jumps and leader changes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt::{self, Display};
 
 use serde::Serialize;
 use squall_api::batch::v1::Job;
 use squall_api::meta;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 /// The Job annotation that holds the scheduled time.
 const SCHEDULED_TIME_ANNOTATION: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
+/// How many scheduled times of a CronJob are remembered.
+const MAX_TIMES: usize = 2_000;
 
 pub const RULE: Rule =
     Rule { name: "a CronJob has one Job for each time", writer: "the CronJob controller", scope: Scope::EveryWrite };
@@ -34,29 +36,35 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    // The first Job for each CronJob and scheduled time.
-    let mut first_jobs: BTreeMap<(&str, &str), &Job> = BTreeMap::new();
-    for job in history.start.jobs() {
-        first_jobs.extend(scheduled_time(job).map(|time| (time, job)));
-    }
-    let mut known: BTreeSet<&str> = history.start.jobs().map(|job| job.metadata.uid.as_str()).collect();
-    let mut findings = Vec::new();
-    for change in history.changes.iter().filter(|change| change.change_type == ChangeType::Stored) {
-        let Subject::Job(job) = &change.object else { continue };
-        let Some(time) = scheduled_time(job).filter(|_| known.insert(&job.metadata.uid)) else { continue };
-        let first = *first_jobs.entry(time).or_insert(job);
-        if first.metadata.uid != job.metadata.uid {
-            let violation = Violation {
-                job: job.metadata.name.clone(),
-                other: first.metadata.name.clone(),
-                cron_job: meta::controller_of(&job.metadata).map(|owner| owner.name.clone()).unwrap_or_default(),
-                time: time.1.to_owned(),
-            };
-            findings.push(Finding { revision: change.revision, violation });
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    // For each CronJob, the name of the first Job for each of its latest scheduled times.
+    let mut first_jobs: BTreeMap<String, BTreeMap<String, String>> = BTreeMap::new();
+    for job in start.jobs() {
+        if let Some((cron_job, time)) = scheduled_time(job) {
+            first_jobs.entry(cron_job.to_owned()).or_default().insert(time.to_owned(), job.metadata.name.clone());
         }
     }
-    findings
+    move |step: &Write<'_>| match &step.change.object {
+        object if step.is_removal() => first_jobs.remove(&object.meta().uid).and(None),
+        Subject::Job(job) if step.previous.is_none() => {
+            let (cron_job, time) = scheduled_time(job)?;
+            let times = first_jobs.entry(cron_job.to_owned()).or_default();
+            let Some(other) = times.get(time) else {
+                times.insert(time.to_owned(), job.metadata.name.clone());
+                if times.len() > MAX_TIMES {
+                    times.pop_first();
+                }
+                return None;
+            };
+            Some(Violation {
+                job: job.metadata.name.clone(),
+                other: other.clone(),
+                cron_job: meta::controller_of(&job.metadata).map(|owner| owner.name.clone()).unwrap_or_default(),
+                time: time.to_owned(),
+            })
+        }
+        _ => None,
+    }
 }
 
 /// Returns the UID of a Job's CronJob and the Job's scheduled time. A Job that a user created from a CronJob has no
@@ -69,7 +77,7 @@ fn scheduled_time(job: &Job) -> Option<(&str, &str)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, job, messages, owned_by};
+    use crate::invariants::fixtures::{findings, history, job, owned_by};
 
     fn at(uid: &str, time: &str) -> Subject {
         job(|job| {
@@ -84,7 +92,7 @@ mod tests {
 
     #[test]
     fn second_job_for_same_time_is_violation() {
-        let found = |subjects| messages(check(&history(subjects)));
+        let found = |subjects| findings(checker, &history(subjects));
         assert_eq!(found(vec![at("a", "2:00"), at("b", "3:00"), at("c", ""), at("d", "")]), []);
         let expected = "b was created for 2:00, but nightly had already created a for that time";
         assert_eq!(found(vec![at("a", "2:00"), at("a", "2:00"), at("b", "2:00")]), [(3, expected.to_owned())]);

@@ -9,8 +9,8 @@ use squall_api::core::v1::Pod;
 use squall_api::meta;
 
 use super::tally::{Tally, index};
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject, Transition};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 /// The finalizer that keeps a pod until its Job has counted it.
 const TRACKING_FINALIZER: &str = "batch.kubernetes.io/job-tracking";
@@ -40,21 +40,16 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    history.walk(|step| {
-        let revision = step.change.revision;
-        let is_controller = history.authors.get(&revision).is_none_or(|author| author.elected.is_some());
-        let found = match (&step.change.object, &step.previous) {
-            (Subject::Job(job), Some(Subject::Job(before))) if step.change.change_type == ChangeType::Stored => {
-                check_decrease(before, job)
-            }
-            (Subject::Pod(pod), Some(Subject::Pod(before))) if is_controller => check_release(&step, before, pod),
-            _ => None,
-        };
-        findings.extend(found.map(|violation| Finding { revision, violation }));
-    });
-    findings
+pub fn checker(_: &World) -> impl Checker<Violation> + use<> {
+    |step: &Write<'_>| match (&step.change.object, step.previous) {
+        (Subject::Job(job), Some(Subject::Job(before))) if !step.is_removal() => check_decrease(before, job),
+        (Subject::Pod(pod), Some(Subject::Pod(before)))
+            if step.author.is_none_or(|author| author.elected.is_some()) =>
+        {
+            check_release(step, before, pod)
+        }
+        _ => None,
+    }
 }
 
 fn check_decrease(old: &Job, new: &Job) -> Option<Violation> {
@@ -65,9 +60,9 @@ fn check_decrease(old: &Job, new: &Job) -> Option<Violation> {
     (is_same && now < before).then(|| Violation::Decreased { job: new.metadata.name.clone(), before, now })
 }
 
-fn check_release(step: &Transition<'_>, before: &Pod, pod: &Pod) -> Option<Violation> {
+fn check_release(step: &Write<'_>, before: &Pod, pod: &Pod) -> Option<Violation> {
     let has_finalizer = |pod: &Pod| pod.metadata.finalizers.iter().any(|finalizer| finalizer == TRACKING_FINALIZER);
-    let is_released = has_finalizer(before) && (step.change.change_type == ChangeType::Removed || !has_finalizer(pod));
+    let is_released = has_finalizer(before) && (step.is_removal() || !has_finalizer(pod));
     if !is_released || before.status.phase != "Succeeded" {
         return None;
     }
@@ -101,7 +96,7 @@ fn is_exempt(job: &Job, pod: &Pod) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, job, job_pod, messages};
+    use crate::invariants::fixtures::{findings, history, job, job_pod};
 
     /// Returns a succeeded pod, with or without the tracking finalizer.
     fn succeeded_pod(index: Option<i64>, has_finalizer: bool) -> Subject {
@@ -122,7 +117,7 @@ mod tests {
 
     #[test]
     fn releasing_uncounted_pod_is_violation() {
-        let found = |subjects| messages(check(&history(subjects)));
+        let found = |subjects| findings(checker, &history(subjects));
         let expected = "a had succeeded, but was released before sums counted it";
         let start = || vec![counts("", "", 0), succeeded_pod(None, true)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
@@ -135,7 +130,7 @@ mod tests {
 
     #[test]
     fn decreasing_success_count_is_violation() {
-        let found = messages(check(&history(vec![counts("a", "", 2), counts("", "", 3), counts("", "", 2)])));
+        let found = findings(checker, &history(vec![counts("a", "", 2), counts("", "", 3), counts("", "", 2)]));
         assert_eq!(found, [(3, "sums counts 2 successes, but previously counted 3".to_owned())]);
     }
 }

@@ -6,8 +6,8 @@ use std::fmt::{self, Display};
 use serde::Serialize;
 
 use super::limits::Limits;
-use super::{Finding, Rule, Scope};
-use crate::history::{History, Subject};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 pub const RULE: Rule = Rule {
     name: "a rollout never asks for more than replicas + maxSurge",
@@ -41,52 +41,50 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
     // For each Deployment, the highest limit of any of its versions since the last write to its ReplicaSets.
     let mut allowed: BTreeMap<String, i32> = BTreeMap::new();
-    for deployment in history.start.deployments() {
+    for deployment in start.deployments() {
         allowed.insert(deployment.metadata.uid.clone(), Limits::of(deployment).max_replicas);
     }
-    let mut findings = Vec::new();
-    history.walk(|step| match &step.change.object {
+    move |step: &Write<'_>| match &step.change.object {
+        Subject::Deployment(deployment) if step.is_removal() => allowed.remove(&deployment.metadata.uid).and(None),
         Subject::Deployment(deployment) => {
             let max_replicas = Limits::of(deployment).max_replicas;
             let before = allowed.entry(deployment.metadata.uid.clone()).or_insert(max_replicas);
             *before = max_replicas.max(*before);
+            None
         }
         Subject::ReplicaSet(set) => {
-            let Some(owner) = step.world.owner_of(set) else { return };
-            let size_before = match &step.previous {
+            let owner = step.world.owner_of(set)?;
+            let from = match step.previous {
                 Some(Subject::ReplicaSet(previous)) => previous.spec.replicas.unwrap_or(1),
                 _ => 0,
             };
-            let size = set.spec.replicas.unwrap_or(1);
-            if size == size_before {
-                return;
+            let to = set.spec.replicas.unwrap_or(1);
+            if to == from || step.is_by_user() {
+                return None;
             }
             let uid = &owner.metadata.uid;
             let total: i32 = step.world.sets_of(uid).map(|set| set.spec.replicas.unwrap_or(1)).sum();
-            let max_replicas = allowed.get(uid).copied().unwrap_or(i32::MAX);
-            if size > size_before && total > max_replicas {
-                let set = set.metadata.name.clone();
-                let deployment = owner.metadata.name.clone();
-                let violation = Violation { set, from: size_before, to: size, deployment, total, max_replicas };
-                findings.push(Finding { revision: step.change.revision, violation });
-            }
-            allowed.insert(uid.clone(), Limits::of(owner).max_replicas);
+            let max_replicas = allowed.insert(uid.clone(), Limits::of(owner).max_replicas).unwrap_or(i32::MAX);
+            (to > from && total > max_replicas).then(|| {
+                let (set, deployment) = (set.metadata.name.clone(), owner.metadata.name.clone());
+                Violation { set, from, to, deployment, total, max_replicas }
+            })
         }
-        _ => {}
-    });
-    findings
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{deployment, history, messages, set};
+    use crate::history::Author;
+    use crate::invariants::fixtures::{deployment, findings, history, set};
 
     fn found(subjects: Vec<Subject>) -> Vec<(u64, String)> {
-        messages(check(&history(subjects)))
+        findings(checker, &history(subjects))
     }
 
     #[test]
@@ -98,6 +96,15 @@ mod tests {
         assert_eq!(too_many, [(3, "new was scaled from 0 to 2, so kubia requests 5 pods (maximum 4)".to_owned())]);
         assert_eq!(with(vec![set("new", 1, 0), set("old", 2, 3), set("new", 2, 1)]), []);
         assert_eq!(with(vec![set("new", 1, 0), set("new", 2, 1)]).len(), 1);
+    }
+
+    #[test]
+    fn write_of_a_user_is_no_violation() {
+        let mut history = history(vec![deployment(3, "1", "0"), set("old", 3, 3), set("old", 9, 3)]);
+        for (user, violations) in [("admin", 0), ("system:kube-controller-manager", 1)] {
+            history.authors.insert(3, Author { user: user.to_owned(), ..Author::default() });
+            assert_eq!(findings(checker, &history).len(), violations, "{user}");
+        }
     }
 
     #[test]

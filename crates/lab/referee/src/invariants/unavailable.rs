@@ -6,9 +6,9 @@ use serde::Serialize;
 use squall_api::apps::v1::StatefulSet;
 
 use super::stateful_set_limits::{StatefulSetLimits, ordinal};
-use super::views::{PodAction, PodWrite, Pods, for_each_pod_write};
-use super::{Finding, Rule, Scope};
-use crate::history::History;
+use super::views::{PodAction, PodWrite, Pods, check_pod_writes};
+use super::{Checker, Rule, Scope};
+use crate::history::World;
 
 pub const RULE: Rule = Rule {
     name: "a StatefulSet never has more pods unavailable than its update allows",
@@ -39,16 +39,11 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    for_each_pod_write::<StatefulSet>(history, |write| {
-        if write.action == PodAction::Deleted
-            && let Some(violation) = write.violation_in_all_views(|set, pods| check_deletion(write, set, pods))
-        {
-            findings.push(Finding { revision: write.revision, violation });
-        }
-    });
-    findings
+pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
+    check_pod_writes::<StatefulSet, _>(start, |write| match write.action {
+        PodAction::Deleted => write.violation_in_all_views(|set, pods| check_deletion(write, set, pods)),
+        PodAction::Created => None,
+    })
 }
 
 /// Checks a pod deletion against one version of the StatefulSet and one state of its pods that the controller may have
@@ -77,12 +72,12 @@ fn check_deletion(write: &PodWrite<'_, StatefulSet>, set: &StatefulSet, pods: &P
 mod tests {
     use super::*;
     use crate::history::Subject;
-    use crate::invariants::fixtures::{history, messages, stateful_pod, stateful_set, terminating, unready};
+    use crate::invariants::fixtures::{findings, history, stateful_pod, stateful_set, terminating, unready};
 
     fn found(more: Vec<Subject>) -> Vec<(u64, String)> {
         let start =
             [stateful_set(3, |_| {}), stateful_pod(0, |_| {}), stateful_pod(1, |_| {}), stateful_pod(2, |_| {})];
-        messages(check(&history(start.into_iter().chain(more).collect())))
+        findings(checker, &history(start.into_iter().chain(more).collect()))
     }
 
     #[test]
@@ -107,7 +102,7 @@ mod tests {
         let parallel = stateful_set(3, |set| "Parallel".clone_into(&mut set.spec.pod_management_policy));
         let pods =
             [stateful_pod(0, unready), stateful_pod(1, |_| {}), stateful_pod(2, |_| {}), stateful_pod(2, terminating)];
-        let found_in_parallel = messages(check(&history([parallel].into_iter().chain(pods).collect())));
+        let found_in_parallel = findings(checker, &history([parallel].into_iter().chain(pods).collect()));
         assert_eq!(found_in_parallel, [], "a parallel update only waits for replaced pods");
         assert_eq!(
             found(vec![stateful_pod(2, terminating), stateful_pod(1, unready), stateful_pod(1, terminating)]),

@@ -15,11 +15,13 @@ use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
-use super::placement;
-use crate::history::{ChangeType, History, Subject, Transition, World};
+use super::{Checker, Write, placement};
+use crate::history::{ChangeType, Subject, World};
 
 /// The pod label that holds the revision of the pod's template.
 const TEMPLATE_REVISION_LABEL: &str = "controller-revision-hash";
+/// Beyond this many states, only the latest occurrence of a state is kept.
+const MAX_REPEATED_STATES: usize = 256;
 
 /// The properties of a pod that the invariants use.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -69,7 +71,6 @@ pub enum PodAction {
 
 /// A write by a controller to one of its pods.
 pub struct PodWrite<'a, K> {
-    pub revision: u64,
     pub action: PodAction,
     pub uid: &'a str,
     pub pod: PodState,
@@ -144,15 +145,18 @@ impl Owner for DaemonSet {
     }
 }
 
-/// Visits, in order, each write that the controller of kind `K` made to its pods.
-pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&PodWrite<'_, K>)) {
+/// Returns a checker that applies `check` to each write that the controller of kind `K` makes to its pods.
+pub fn check_pod_writes<K: Owner, V>(
+    start: &World,
+    check: fn(&PodWrite<'_, K>) -> Option<V>,
+) -> impl Checker<V> + use<K, V> {
     let mut trackers: BTreeMap<String, ViewTracker<K>> = BTreeMap::new();
-    for owner in K::all(&history.start) {
+    for owner in K::all(start) {
         let uid = &owner.meta().uid;
-        let now = history.start.pods_of(uid).map(|pod| (pod.metadata.uid.clone(), PodState::of(pod))).collect();
+        let now = start.pods_of(uid).map(|pod| (pod.metadata.uid.clone(), PodState::of(pod))).collect();
         trackers.entry(uid.clone()).or_insert_with(|| ViewTracker::starting_with(now)).record_owner(owner);
     }
-    history.walk(|step| {
+    move |step: &Write<'_>| {
         if let Some(owner) = K::of(&step.change.object) {
             let uid = &owner.meta().uid;
             match step.change.change_type {
@@ -165,7 +169,7 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
                 ChangeType::Removed => drop(trackers.remove(uid)),
             }
         }
-        let Subject::Pod(pod) = &step.change.object else { return };
+        let Subject::Pod(pod) = &step.change.object else { return None };
         let revision = step.change.revision;
         let uid = pod.metadata.uid.as_str();
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
@@ -175,12 +179,11 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
         {
             other.record_pod(revision, uid, None);
         }
-        let Some(tracker) = trackers.get_mut(owner) else { return };
-        let author = history.authors.get(&revision);
-        if let Some(action) = action(&step, pod).filter(|_| tracker.is_decided_by_controller(&step, pod, author)) {
+        let tracker = trackers.get_mut(owner)?;
+        let (author, mut violation) = (step.author, None);
+        if let Some(action) = action(step, pod).filter(|_| tracker.is_decided_by_controller(step, pod, author)) {
             tracker.start_write(revision, author);
-            visit(&PodWrite {
-                revision,
+            violation = check(&PodWrite {
                 action,
                 uid,
                 pod: PodState::of(pod),
@@ -200,11 +203,12 @@ pub fn for_each_pod_write<K: Owner>(history: &History, mut visit: impl FnMut(&Po
             uid,
             Some(PodState::of(pod)).filter(|_| step.change.change_type == ChangeType::Stored),
         );
-    });
+        violation
+    }
 }
 
-fn action(step: &Transition<'_>, pod: &Pod) -> Option<PodAction> {
-    let Some(Subject::Pod(before)) = &step.previous else {
+fn action(step: &Write<'_>, pod: &Pod) -> Option<PodAction> {
+    let Some(Subject::Pod(before)) = step.previous else {
         return (step.change.change_type == ChangeType::Stored).then_some(PodAction::Created);
     };
     let ends = step.change.change_type == ChangeType::Removed || pod.metadata.deletion_timestamp.is_some();
@@ -240,7 +244,7 @@ impl<K: Owner> ViewTracker<K> {
 
     /// Returns whether the owner's controller must have made this write. Returns `false` if it may come from a user, an
     /// eviction or the garbage collector.
-    fn is_decided_by_controller(&self, step: &Transition<'_>, pod: &Pod, author: Option<&Author>) -> bool {
+    fn is_decided_by_controller(&self, step: &Write<'_>, pod: &Pod, author: Option<&Author>) -> bool {
         let is_evicted = pod_condition(pod, "DisruptionTarget").is_some_and(|condition| condition.status == "True");
         let is_owner_terminating = self.versions.values().any(|owner| owner.meta().deletion_timestamp.is_some());
         author.is_none_or(|author| author.elected.is_some())
@@ -271,6 +275,10 @@ impl<K: Owner> ViewTracker<K> {
             Some(pod) => drop(self.current_pods.insert(uid.to_owned(), pod)),
             None => drop(self.current_pods.remove(uid)),
         }
+        // Pods may turn ready and unready for days without a write of their controller.
+        if self.states.len() > MAX_REPEATED_STATES {
+            self.states.retain(|(_, pods)| *pods != self.current_pods);
+        }
         self.states.push((revision, self.current_pods.clone()));
     }
 
@@ -299,7 +307,7 @@ impl<K: Owner> ViewTracker<K> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::invariants::fixtures::{history, leader, stateful_pod, stateful_set, terminating, unready};
+    use crate::invariants::fixtures::{findings, history, leader, stateful_pod, stateful_set, terminating, unready};
 
     /// Returns the number of ready pods in each view of the last write, which deletes a pod. `authors` lists `(revision
     /// of a write, pod cache revision at that write)`.
@@ -315,11 +323,13 @@ mod tests {
         ];
         let mut history = history(objects);
         history.authors = authors.iter().map(|(revision, shown)| (*revision, leader("managers", *shown))).collect();
-        let mut last = Vec::new();
-        for_each_pod_write::<StatefulSet>(&history, |write| {
-            last = write.views.iter().map(|pods| pods.values().filter(|pod| pod.is_serving()).count()).collect();
-        });
-        last
+        let describe = |start: &World| {
+            check_pod_writes::<StatefulSet, _>(start, |write| {
+                let ready = write.views.iter().map(|pods| pods.values().filter(|pod| pod.is_serving()).count());
+                Some(serde_json::json!(Vec::from_iter(ready)))
+            })
+        };
+        serde_json::from_str(&findings(describe, &history).pop().unwrap().1).unwrap()
     }
 
     #[test]

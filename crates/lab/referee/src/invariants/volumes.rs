@@ -11,8 +11,8 @@ use squall_api::attachment::attaches;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod, Volume};
 use squall_api::kinds::is_pod_terminal;
 
-use super::{Finding, Rule, Scope};
-use crate::history::{ChangeType, History, Subject, World};
+use super::{Checker, Rule, Scope, Write};
+use crate::history::{Subject, World};
 
 /// The access modes that allow a volume on several nodes.
 const SHARED_MODES: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
@@ -49,19 +49,15 @@ impl Display for Violation {
     }
 }
 
-pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    let mut findings = Vec::new();
-    history.walk(|step| {
-        let Subject::Pod(pod) = &step.change.object else { return };
-        let held_before = matches!(&step.previous, Some(Subject::Pod(before)) if holds_volumes(before));
-        if step.change.change_type == ChangeType::Removed || held_before || !holds_volumes(pod) {
-            return;
+pub fn checker(_: &World) -> impl Checker<Violation> + use<> {
+    |step: &Write<'_>| {
+        let Subject::Pod(pod) = &step.change.object else { return Vec::new() };
+        let held_before = matches!(step.previous, Some(Subject::Pod(before)) if holds_volumes(before));
+        if step.is_removal() || held_before || !holds_volumes(pod) {
+            return Vec::new();
         }
-        let revision = step.change.revision;
-        let found = claims(pod).filter_map(|claim| find_conflict(step.world, pod, &claim));
-        findings.extend(found.map(|violation| Finding { revision, violation }));
-    });
-    findings
+        claims(pod).filter_map(|claim| find_conflict(step.world, pod, &claim)).collect()
+    }
 }
 
 /// Returns whether a pod has started and has not terminated.
@@ -120,7 +116,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::invariants::fixtures::{history, messages};
+    use crate::invariants::fixtures::{findings, history};
 
     fn provisioned_by(provisioner: &str, mode: &str) -> Subject {
         let claim = json!({"metadata": {"name": "data", "uid": "data", "annotations": {PROVISIONER_ANNOTATIONS[0]: provisioner}},
@@ -145,7 +141,7 @@ mod tests {
     fn volume_held_by_two_nodes_or_pods_is_violation() {
         let count = |mode: &str, node: &str, phase: &str| {
             let subjects = vec![claim(mode), pod("a", "node-0", phase), pod("b", node, "Running")];
-            messages(check(&history(subjects))).len()
+            findings(checker, &history(subjects)).len()
         };
         assert_eq!(count("ReadWriteOnce", "node-1", "Running"), 1);
         assert_eq!(count("ReadWriteOnce", "node-0", "Running"), 0);
@@ -155,10 +151,10 @@ mod tests {
         for (provisioner, expected) in [(LOCAL_PATH_PROVISIONER, 1), ("efs.csi.aws.com", 0), ("example.com/nfs", 0)] {
             let claim = provisioned_by(provisioner, "ReadWriteOnce");
             let both = vec![claim, pod("a", "node-0", "Running"), pod("b", "node-1", "Running")];
-            assert_eq!(messages(check(&history(both))).len(), expected, "{provisioner}");
+            assert_eq!(findings(checker, &history(both)).len(), expected, "{provisioner}");
         }
         let both = vec![claim("ReadWriteOnce"), pod("a", "node-0", "Running"), pod("b", "node-1", "Running")];
-        let found = messages(check(&history(both)));
+        let found = findings(checker, &history(both));
         assert_eq!(found[0].1, "b runs on node-1 with data (ReadWriteOnce), which a holds on node-0");
     }
 }

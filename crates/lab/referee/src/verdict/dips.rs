@@ -16,7 +16,7 @@ use squall_collections::Order;
 
 use super::cause::{self, Span};
 use crate::evidence::{ArmRecord, FaultRecord};
-use crate::history::{History, Subject, World};
+use crate::history::{Subject, Transition, World};
 use crate::invariants::limits::Limits;
 use crate::invariants::stateful_set_limits::StatefulSetLimits;
 
@@ -62,52 +62,77 @@ struct DipTracker {
     dip: Option<DipWithNodes>,
 }
 
-/// Returns all dips, ordered by start time.
-pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Vec<Dip> {
-    let mut tracker: BTreeMap<String, DipTracker> = BTreeMap::new();
-    let mut found = Vec::new();
-    let mut observe = |world: &World, uid: &str, at: Duration| match availability(world, uid) {
-        Some((meta, ready, required)) => {
-            let name = format!("{}/{}", meta.namespace, meta.name);
-            tracker.entry(uid.to_owned()).or_default().observe(name, ready, required, at, &mut found);
-        }
-        // The dip of a deleted workload ends with the workload.
-        None => {
-            let dip = tracker.remove(uid).and_then(|tracker| tracker.dip);
-            found.extend(dip.map(|(dip, nodes)| (Dip { to: at, ..dip }, nodes)));
-        }
-    };
-    for object in history.start.objects() {
-        observe(&history.start, &object.meta().uid, Duration::ZERO);
+/// Finds dips in a single pass over the changes.
+#[derive(Default)]
+pub struct DipFinder {
+    trackers: BTreeMap<String, DipTracker>,
+    found: Vec<DipWithNodes>,
+    /// The time of the latest change.
+    end: Duration,
+}
+
+impl DipFinder {
+    /// Starts at a state.
+    #[must_use]
+    pub fn new(start: &World) -> Self {
+        let mut finder = Self::default();
+        start.objects().iter().for_each(|object| finder.observe_workload(start, &object.meta().uid));
+        finder
     }
-    let is_relevant = |object: &Subject| {
-        matches!(object, Subject::Deployment(_) | Subject::StatefulSet(_) | Subject::ReplicaSet(_) | Subject::Pod(_))
-    };
-    history.walk_where(is_relevant, |step| {
+
+    /// Follows the next change.
+    pub fn observe(&mut self, step: &Transition<'_>) {
+        self.end = step.change.at;
         for object in step.previous.iter().chain([&step.change.object]) {
-            // An operator may control a workload, which is then not its own root.
-            let uid = match object {
-                Subject::Deployment(_) | Subject::StatefulSet(_) => &object.meta().uid,
-                _ => step.world.root_of(object.meta()).uid,
-            };
-            observe(step.world, uid, step.change.at);
+            match object {
+                // An operator may control a workload, which is then not its own root.
+                Subject::Deployment(_) | Subject::StatefulSet(_) => {
+                    self.observe_workload(step.world, &object.meta().uid);
+                }
+                Subject::ReplicaSet(_) | Subject::Pod(_) => {
+                    self.observe_workload(step.world, step.world.root_of(object.meta()).uid);
+                }
+                _ => {}
+            }
         }
-    });
-    let end = history.changes.last().map_or(Duration::ZERO, |change| change.at);
-    found.extend(
-        tracker.into_values().filter_map(|tracker| tracker.dip).map(|(dip, nodes)| (Dip { to: end, ..dip }, nodes)),
-    );
-    let attributed = found.into_iter().map(|(dip, nodes)| {
-        let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
-        let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
-        // If several arms (the scenario's step lists) share the namespace, prefer the arm that is named after the
-        // workload.
-        let arm = in_namespace.min_by_key(|arm| arm.name != name);
-        Dip { attributed_to: cause::pod_loss_cause(arm, faults, Span::at(dip.from), &nodes), ..dip }
-    });
-    let mut dips: Vec<Dip> = attributed.collect();
-    dips.order_by_key(|dip| dip.from);
-    dips
+    }
+
+    fn observe_workload(&mut self, world: &World, uid: &str) {
+        match availability(world, uid) {
+            Some((meta, ready, required)) => {
+                let name = format!("{}/{}", meta.namespace, meta.name);
+                self.trackers.entry(uid.to_owned()).or_default().observe(
+                    name,
+                    ready,
+                    required,
+                    self.end,
+                    &mut self.found,
+                );
+            }
+            // The dip of a deleted workload ends with the workload.
+            None => {
+                let dip = self.trackers.remove(uid).and_then(|tracker| tracker.dip);
+                self.found.extend(dip.map(|(dip, nodes)| (Dip { to: self.end, ..dip }, nodes)));
+            }
+        }
+    }
+
+    /// Returns all dips, ordered by start time.
+    pub(super) fn finish(self, arms: &[ArmRecord], faults: &[FaultRecord]) -> Vec<Dip> {
+        let open = self.trackers.into_values().filter_map(|tracker| tracker.dip);
+        let all = self.found.into_iter().chain(open.map(|(dip, nodes)| (Dip { to: self.end, ..dip }, nodes)));
+        let attributed = all.map(|(dip, nodes)| {
+            let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
+            let in_namespace = arms.iter().filter(|arm| arm.namespace() == namespace);
+            // If several arms (the scenario's step lists) share the namespace, prefer the arm that is named after the
+            // workload.
+            let arm = in_namespace.min_by_key(|arm| arm.name != name);
+            Dip { attributed_to: cause::pod_loss_cause(arm, faults, Span::at(dip.from), &nodes), ..dip }
+        });
+        let mut dips: Vec<Dip> = attributed.collect();
+        dips.order_by_key(|dip| dip.from);
+        dips
+    }
 }
 
 /// Returns a workload's metadata, its ready pods, and how many it requires.

@@ -31,7 +31,7 @@ use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-pub use dips::Dip;
+pub use dips::{Dip, DipFinder};
 pub use outage::Outage;
 pub use overload::{around, explains_timeout};
 use schemars::JsonSchema;
@@ -42,9 +42,9 @@ pub use unfinished::{Unfinished, pending_work};
 use crate::evidence::{
     ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
 };
-use crate::history::History;
+use crate::history::{History, World};
 use crate::invariants::{self, Scope};
-use crate::judge::{Judgement, judge};
+use crate::judge::{Judge, Judgement};
 
 const WHOLE_RUN: RangeInclusive<Duration> = Duration::ZERO..=Duration::MAX;
 
@@ -138,8 +138,8 @@ pub struct Evidence<'a> {
     pub agreed: Result<(u64, u64), Problem>,
     /// The results of the store consistency checks.
     pub checked: Result<CheckerResults, Problem>,
-    /// The history and the revisions that it covers.
-    pub recorded: Result<(RangeInclusive<u64>, History), String>,
+    /// What the history shows, or why it is incomplete.
+    pub recorded: Result<Review, String>,
     /// Messages about removed pods that still accept connections.
     pub zombies: Vec<String>,
     /// A description of the first cluster process that exited unexpectedly, if any.
@@ -150,12 +150,36 @@ pub struct Evidence<'a> {
     pub cpu: &'a [CpuSample],
 }
 
+/// The result of one pass over a history.
+pub struct Review {
+    /// The violations.
+    pub judgement: Judgement,
+    /// The periods with too few ready pods.
+    pub dips: DipFinder,
+    /// The final state.
+    pub end: World,
+    /// The changes, which only the requests and the expectations of arms need. Empty if they were not kept.
+    pub history: History,
+}
+
+impl Review {
+    /// Reviews a history that covers these revisions.
+    #[must_use]
+    pub fn of(revisions: RangeInclusive<u64>, history: History) -> Self {
+        let mut judge = Judge::new(history.start.clone(), history.time_divisor);
+        let mut dips = DipFinder::new(&history.start);
+        judge.read(&history, |step| dips.observe(step));
+        let (judgement, end) = judge.finish(revisions);
+        Self { judgement, dips, end, history }
+    }
+}
+
 /// Computes the verdict. Also returns the history, for use in reports.
 #[must_use]
 pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
-    let (judgement, history) = match evidence.recorded {
-        Ok((range, history)) => (Ok(judge(range, &history)), history),
-        Err(error) => (Err(error), History::default()),
+    let (judgement, dips, end, history) = match evidence.recorded {
+        Ok(Review { judgement, dips, end, history }) => (Ok(judgement), dips, end, history),
+        Err(error) => (Err(error), DipFinder::default(), World::default(), History::default()),
     };
     let outages = complete_arms(evidence.arms, evidence.faults, &history);
     let mut reasons = Reasons { all: Vec::new(), cpu: evidence.cpu, too_busy: None };
@@ -190,7 +214,7 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
             .filter(|outage| outage.arm == arm.name)
             .for_each(|outage| add_outage_reason(arm, outage, &mut reasons));
     }
-    let dips = dips::dips(&history, evidence.arms, evidence.faults);
+    let dips = dips.finish(evidence.arms, evidence.faults);
     let reasons = reasons.sorted();
     let verdict = Verdict {
         outcome: reasons.first().map_or(Outcome::Pass, |worst| worst.outcome),
@@ -200,7 +224,7 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
         checked: checked.filter(|checked| checked.acknowledged > 0),
         dips,
         outages,
-        unfinished: unfinished::rollouts(&history.state_at(Duration::MAX)),
+        unfinished: unfinished::rollouts(&end),
         agreed: agreed.map(|(revision, hash)| (revision, format!("{hash:016x}"))),
         cpu: overload::worst(evidence.cpu, Duration::ZERO),
     };
@@ -371,7 +395,8 @@ mod tests {
     }
 
     fn verdict(run: Run) -> Verdict {
-        let recorded = if run.is_complete { Ok((0..=0, History::default())) } else { Err("missed".to_owned()) };
+        let recorded =
+            if run.is_complete { Ok(Review::of(0..=0, History::default())) } else { Err("missed".to_owned()) };
         let waited = if run.is_busy { Duration::from_secs(4) } else { Duration::ZERO };
         let [from, to, ran, available] = [0, 3, 1, 6].map(Duration::from_secs);
         let (verdict, _) = compute_verdict(Evidence {
