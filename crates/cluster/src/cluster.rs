@@ -12,13 +12,13 @@ use squall_server::ports::{self, COMMON_PORTS, Obstacle};
 use crate::backend::{self, Backend};
 use crate::certificates::{enable_shared_address, update_kubeconfig};
 use crate::cluster_dir::{ClusterDir, FOREGROUND, LINK_FAULTS};
-use crate::creation::{create, create_simulated, prepare, remove_files};
-use crate::files::{last_line, remove_if_present};
-use crate::lock::LOCK;
+use crate::creation::{begin, create, create_simulated, prepare, remove_all, remove_marker};
+use crate::files::{last_line, remove_if_present, scarce_space};
 use crate::member::{MULTI_NODE, MemberName, Role};
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
+use crate::programs::own_name;
 use crate::reservation::{Registry, Reservation};
 use crate::usage::Usage;
 
@@ -54,6 +54,7 @@ impl Cluster {
             return Self::open(&path, lifetime);
         }
         let reservation = Registry::lock()?.reserve_unused(options.nodes, &path)?;
+        begin(&path, None)?;
         Self::from_dir(create(path, options, &reservation, |_| Ok(()))?, lifetime, Some(reservation))
     }
 
@@ -82,18 +83,7 @@ impl Cluster {
         let lock = self.dir.lock()?;
         self.stop_members(&self.members())?;
         self.backend.stop_strays(&self.dir)?;
-        let path = self.dir();
-        remove_files(path)?;
-        remove_if_present(&path.join(crate::creation::REAL_IMAGES_CATALOG))?;
-        if !self.dir.description.simulated {
-            std::fs::remove_file(path.join(LOCK)).context("removing the lock")?;
-        }
-        drop(lock);
-        match std::fs::remove_dir(path) {
-            Ok(()) => Ok(true),
-            Err(error) if error.kind() == std::io::ErrorKind::DirectoryNotEmpty => Ok(false),
-            Err(error) => Err(error).with_context(|| format!("removing {}", path.display())),
-        }
+        remove_all(self.dir(), lock)
     }
 
     /// Returns the canonical path of the cluster directory.
@@ -192,6 +182,8 @@ impl Cluster {
         if alive.is_empty() {
             remove_if_present(&self.dir().join(LINK_FAULTS))?;
         }
+        // The command that created the cluster may have been killed just before its last step.
+        remove_marker(self.dir())?;
         enable_shared_address(&mut self.dir, &alive)?;
         // Adding or removing an apiserver may have been interrupted before the kubeconfig was updated.
         update_kubeconfig(&self.dir)?;
@@ -314,6 +306,20 @@ impl Cluster {
         let last = last_line(&path).unwrap_or_default();
         let last = if last.is_empty() { "its log is empty" } else { &last };
         Some(format!("{member} ended: {last} (see its log {})", path.display()))
+    }
+
+    /// Returns advice if members may have exited because the disk is full.
+    #[must_use]
+    pub fn full_disk_advice(&self, failed: &[Failed]) -> Option<String> {
+        let apiservers = failed.iter().filter(|failed| failed.member.role == Role::Apiserver);
+        let free = apiservers.filter_map(|failed| scarce_space(&self.dir.data(failed.member))).min()?;
+        Some(format!(
+            "the disk with {} has only {} KiB left; free some space, and run \"{} cluster up\" again. A full disk loses \
+             no acknowledged write",
+            self.dir().display(),
+            free >> 10,
+            own_name()
+        ))
     }
 
     /// Describes the first member that has exited unexpectedly, including the last line of its log.

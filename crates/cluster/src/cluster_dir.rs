@@ -81,6 +81,12 @@ impl ClusterDir {
         self.description.write(&self.path)
     }
 
+    /// Records which member is being added or removed. The caller must hold the lock.
+    pub fn set_in_transit(&mut self, member: Option<MemberName>) -> anyhow::Result<()> {
+        self.description.in_transit = member;
+        self.description.write(&self.path)
+    }
+
     /// Records that the API servers now have a shared address, at which any of them responds. The caller must hold the
     /// lock.
     pub fn set_shared_address(&mut self) -> anyhow::Result<()> {

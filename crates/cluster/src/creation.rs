@@ -9,11 +9,12 @@ use crate::addresses::{MAX_APISERVERS, MAX_MULTI_NODES, MAX_NODES, Network};
 use crate::certificates::issue_certificates;
 use crate::cluster_dir::ClusterDir;
 use crate::description::{DESCRIPTION, Description};
-use crate::files::{make_dir, write_private};
+use crate::discovery::stop_all_in;
+use crate::files::{make_dir, remove_if_present, write_private};
 use crate::guard::check_owner;
-use crate::lock::DirLock;
+use crate::lock::{DirLock, LOCK};
 use crate::options::Options;
-use crate::programs::Programs;
+use crate::programs::{Programs, own_name};
 use crate::reservation::Reservation;
 
 /// The maximum number of controller managers. Only one leads while the others stand by, so more would be useless.
@@ -21,14 +22,14 @@ const MAX_CONTROLLER_MANAGERS: usize = 9;
 /// The subdirectories of a cluster directory.
 const SUBDIRS: [&str; 5] = ["pki", "data", "logs", "run", "members"];
 /// The files in a cluster directory.
-const FILES: [&str; 3] = [DESCRIPTION, "kubeconfig", UNFINISHED];
+const FILES: [&str; 2] = [DESCRIPTION, "kubeconfig"];
 /// The image catalog that `squall cluster up --real-images` writes into a cluster directory.
 #[doc(hidden)]
 pub const REAL_IMAGES_CATALOG: &str = "squall-real-images.json";
 /// The marker file that exists while a cluster is being created.
 const UNFINISHED: &str = "unfinished";
 /// The content of the marker file. A user's own file with the same name has different content and is not removed.
-const UNFINISHED_MARKER: &[u8] = b"ctl is creating a cluster in this folder\n";
+const UNFINISHED_MARKER: &str = "ctl is creating a cluster in this folder\n";
 
 /// Validates the options, then creates and locks the cluster directory.
 pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, DirLock)> {
@@ -47,24 +48,46 @@ pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, DirLo
     Ok((path, lock))
 }
 
-/// Creates a cluster in a directory that [`prepare`] has returned. `fill` can add files before the directory counts as
-/// a cluster.
+/// Marks a directory that [`prepare`] has returned as unfinished and owned by Squall. The marker names the `snapshot` that
+/// the cluster starts from, if any.
+pub fn begin(path: &Path, snapshot: Option<&Path>) -> anyhow::Result<()> {
+    match (read_marker(path), snapshot) {
+        (None, _) => check_unused(path)?,
+        (Some(interrupted), None) if !interrupted.is_empty() => bail!(
+            "the restore of a snapshot in {dir} was interrupted; repeat it with \"{name} snapshot restore {interrupted} \
+             --dir {dir}\", or remove its files with \"{name} cluster down --delete --dir {dir}\"",
+            dir = path.display(),
+            name = own_name()
+        ),
+        // Another process was killed while it was creating a cluster here. It had not started anything yet.
+        (Some(_), _) => remove_parts(path)?,
+    }
+    let snapshot = snapshot.map(std::path::absolute).transpose()?.unwrap_or_default();
+    write_private(&path.join(UNFINISHED), format!("{UNFINISHED_MARKER}{}", snapshot.display()).as_bytes())
+}
+
+/// Returns the snapshot that the marker of an unfinished cluster names, which is empty for a new cluster.
+fn read_marker(path: &Path) -> Option<String> {
+    Some(std::fs::read_to_string(path.join(UNFINISHED)).ok()?.strip_prefix(UNFINISHED_MARKER)?.to_owned())
+}
+
+/// Removes the marker of an unfinished cluster, if there is one.
+pub fn remove_marker(path: &Path) -> anyhow::Result<()> {
+    read_marker(path).map_or(Ok(()), |_| remove_if_present(&path.join(UNFINISHED)))
+}
+
+/// Creates a cluster in a directory that [`begin`] has marked. `fill` can add files before the directory counts as a
+/// cluster.
 pub fn create(
     path: PathBuf,
     options: Options,
     reservation: &Reservation,
-    fill: impl FnOnce(&ClusterDir) -> anyhow::Result<()>,
+    fill: impl FnOnce(&mut ClusterDir) -> anyhow::Result<()>,
 ) -> anyhow::Result<ClusterDir> {
-    if std::fs::read(path.join(UNFINISHED)).is_ok_and(|mark| mark == UNFINISHED_MARKER) {
-        // Another process was killed while it was creating a cluster here. It had not started anything yet, so its
-        // files can be removed.
-        remove_files(&path)?;
-    }
-    check_unused(&path)?;
     let options =
         Options { program_folder: options.program_folder.or_else(|| std::env::current_dir().ok()), ..options };
-    let dir = ClusterDir::new(path, Description::new(reservation.network, options));
-    if let Err(error) = write_files(&dir, fill) {
+    let mut dir = ClusterDir::new(path, Description::new(reservation.network, options));
+    if let Err(error) = write_files(&mut dir, fill) {
         // An unfinished directory would block the next attempt.
         remove_files(dir.path())?;
         return Err(error);
@@ -85,15 +108,13 @@ pub fn create_simulated(path: PathBuf, options: Options) -> anyhow::Result<Clust
 
 /// Checks that creating a cluster would not overwrite the user's files.
 fn check_unused(path: &Path) -> anyhow::Result<()> {
-    match SUBDIRS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
+    match SUBDIRS.iter().chain(&FILES).chain(&[UNFINISHED]).map(|name| path.join(name)).find(|path| path.exists()) {
         Some(taken) => bail!("{} already exists and belongs to no cluster; use another directory", taken.display()),
         None => Ok(()),
     }
 }
 
-fn write_files(dir: &ClusterDir, fill: impl FnOnce(&ClusterDir) -> anyhow::Result<()>) -> anyhow::Result<()> {
-    // Until the cluster is complete, this file marks the directory as unfinished and owned by Squall.
-    write_private(&dir.path().join(UNFINISHED), UNFINISHED_MARKER)?;
+fn write_files(dir: &mut ClusterDir, fill: impl FnOnce(&mut ClusterDir) -> anyhow::Result<()>) -> anyhow::Result<()> {
     for part in SUBDIRS {
         make_dir(&dir.path().join(part))?;
     }
@@ -101,11 +122,46 @@ fn write_files(dir: &ClusterDir, fill: impl FnOnce(&ClusterDir) -> anyhow::Resul
     fill(dir)?;
     // Write the description last, because it is what makes the directory a cluster.
     dir.description.write(dir.path())?;
-    std::fs::remove_file(dir.path().join(UNFINISHED)).context("removing the marker of an unfinished cluster")
+    remove_marker(dir.path())
 }
 
 /// Removes everything that a cluster creates in its directory, except the lock.
 pub fn remove_files(path: &Path) -> anyhow::Result<()> {
+    remove_parts(path)?;
+    remove_marker(path)
+}
+
+/// Removes everything that a cluster has created, and then the directory, unless it contains the user's files. Returns
+/// whether the directory was removed.
+pub fn remove_all(path: &Path, lock: DirLock) -> anyhow::Result<bool> {
+    remove_files(path)?;
+    remove_if_present(&path.join(REAL_IMAGES_CATALOG))?;
+    remove_if_present(&path.join(LOCK))?;
+    drop(lock);
+    match std::fs::remove_dir(path) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == std::io::ErrorKind::DirectoryNotEmpty => Ok(false),
+        Err(error) => Err(error).with_context(|| format!("removing {}", path.display())),
+    }
+}
+
+/// Returns whether a directory holds a cluster that cannot be opened, because it is unfinished or its description is
+/// damaged.
+#[must_use]
+pub fn has_remains(path: &Path) -> bool {
+    let has_cluster_files = ["pki/ca.crt", "members"].iter().all(|name| path.join(name).exists());
+    check_owner(path).is_ok() && Description::read(path).is_err() && (has_cluster_files || read_marker(path).is_some())
+}
+
+/// Stops and removes a cluster for which [`has_remains`] is true. Returns whether the directory was removed.
+pub fn delete_remains(path: &Path) -> anyhow::Result<bool> {
+    let lock = DirLock::acquire(path)?;
+    ensure!(has_remains(path), "{} holds no damaged or unfinished cluster", path.display());
+    stop_all_in(path)?;
+    remove_all(path, lock)
+}
+
+fn remove_parts(path: &Path) -> anyhow::Result<()> {
     let ignore_missing = |path: &Path, result: std::io::Result<()>| match result {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
             Err(error).with_context(|| format!("removing {}", path.display()))

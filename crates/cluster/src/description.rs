@@ -5,8 +5,9 @@ use std::path::Path;
 use anyhow::ensure;
 use serde::{Deserialize, Serialize};
 
-use crate::addresses::Network;
+use crate::addresses::{MAX_MULTI_NODES, Network};
 use crate::files::{read_json, write_json};
+use crate::member::MemberName;
 use crate::options::Options;
 
 const FORMAT_VERSION: u32 = 2;
@@ -33,6 +34,10 @@ pub struct Description {
     /// The numbers of the nodes that were removed. They are not reused.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub removed_nodes: Vec<usize>,
+    /// The apiserver, or the kubelet of the node, that a command is adding or removing. If the command is killed, the
+    /// next one removes that member.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub in_transit: Option<MemberName>,
     /// Whether the API servers also listen on one shared address, which their certificates include. A cluster created
     /// by an earlier release gets this address only when it is started with no API server running.
     #[serde(default)]
@@ -63,6 +68,7 @@ impl Description {
             apiservers,
             next_apiserver: founders,
             removed_nodes: Vec::new(),
+            in_transit: None,
             shared_address: !simulated,
             simulated,
         }
@@ -79,7 +85,14 @@ impl Description {
              directory or use the release that created it",
             dir.display(),
         );
-        read_json(&path)
+        let description: Self = read_json(&path)?;
+        let counts = [description.options.nodes, description.options.controller_managers, description.founders];
+        ensure!(
+            counts.iter().all(|count| *count <= MAX_MULTI_NODES),
+            "{} is damaged: it has too many members",
+            path.display()
+        );
+        Ok(description)
     }
 
     /// Writes the description to a cluster directory.

@@ -8,6 +8,7 @@ use std::path::Path;
 use anyhow::Context;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use squall_server::faults::crash::step_done;
 
 /// Creates a directory that only its owner may access.
 pub fn make_dir(path: &Path) -> anyhow::Result<()> {
@@ -30,7 +31,7 @@ pub fn write_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
         }
         let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
         create(&temporary)?;
-        fs::rename(&temporary, path)
+        fs::rename(&temporary, path).inspect(|()| step_done())
     };
     write().with_context(|| format!("writing {}", path.display()))
 }
@@ -68,4 +69,21 @@ pub fn write_json(path: &Path, value: &impl Serialize) -> anyhow::Result<()> {
 pub fn read_json<T: DeserializeOwned>(path: &Path) -> anyhow::Result<T> {
     let bytes = fs::read(path).with_context(|| format!("reading {}", path.display()))?;
     serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged", path.display()))
+}
+
+/// Returns the free bytes of the disk with `dir`, if there is no room for another copy of the files in `dir`.
+pub fn scarce_space(dir: &Path) -> Option<u64> {
+    const MARGIN_BYTES: u64 = 1 << 20;
+    let disk = rustix::fs::statvfs(dir).ok()?;
+    let free = if disk.f_files > 0 && disk.f_favail == 0 { 0 } else { disk.f_bavail.saturating_mul(disk.f_frsize) };
+    (free < size_of_files(dir).saturating_add(MARGIN_BYTES)).then_some(free)
+}
+
+fn size_of_files(dir: &Path) -> u64 {
+    let entries = fs::read_dir(dir).into_iter().flatten().flatten();
+    let size = |entry: fs::DirEntry| match entry.metadata() {
+        Ok(data) if data.is_dir() => size_of_files(&entry.path()),
+        data => data.map_or(0, |data| data.len()),
+    };
+    entries.map(size).sum()
 }

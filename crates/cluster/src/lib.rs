@@ -78,7 +78,7 @@ pub use by_hand::write_certificates;
 pub use clients::{Account, ClientCommand, ClientProcess, Guest};
 pub use cluster::{Cluster, Failed};
 pub use command::LOSSES;
-pub use creation::{PodFiles, REAL_IMAGES_CATALOG, check_images};
+pub use creation::{PodFiles, REAL_IMAGES_CATALOG, check_images, delete_remains, has_remains};
 pub use discovery::{stop_all_in, stop_orphans_of};
 pub use files::write_private;
 pub use links::{CLIENTS, End, Proxy};

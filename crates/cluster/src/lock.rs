@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::ErrorKind;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
@@ -25,14 +26,14 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Debug)]
 pub struct DirLock {
     /// `None` in a simulation, whose directory no other process uses.
-    _file: Option<File>,
+    file: Option<File>,
 }
 
 impl DirLock {
     /// Waits until the lock is free, and takes it.
     pub fn acquire(dir: &Path) -> anyhow::Result<Self> {
         if squall_platform::is_simulated() {
-            return Ok(Self { _file: None });
+            return Ok(Self { file: None });
         }
         let path = dir.join(LOCK);
         let start = Instant::now();
@@ -41,7 +42,7 @@ impl DirLock {
             match flock(&file, FlockOperation::NonBlockingLockExclusive) {
                 // The previous holder may have removed the cluster, including this file. A lock on a deleted file is
                 // meaningless.
-                Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { _file: Some(file) }),
+                Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { file: Some(file) }),
                 Ok(()) | Err(rustix::io::Errno::WOULDBLOCK) => poll_sleep(),
                 Err(error) => return Err(error).with_context(|| format!("locking {}", path.display())),
             }
@@ -52,6 +53,11 @@ impl DirLock {
             own_name(),
             dir.display()
         )
+    }
+
+    /// Returns an input for a child process, which then holds the lock too.
+    pub fn share(&self) -> std::io::Result<Stdio> {
+        self.file.as_ref().map_or(Ok(Stdio::null()), |file| file.try_clone().map(Stdio::from))
     }
 }
 

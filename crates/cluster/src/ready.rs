@@ -101,13 +101,14 @@ fn check_quorum(cluster: &Cluster, failed: &[Failed]) -> anyhow::Result<()> {
     let lost = failed.iter().filter(|failed| is_apiserver(&failed.member)).count();
     let left = all.saturating_sub(lost);
     let reasons = || failed.iter().map(|failed| failed.reason.as_str()).collect::<Vec<_>>().join("\n");
-    ensure!(
-        left > all / 2,
-        "{}\n{left} of {all} apiservers are left, which is not a quorum; start again from a snapshot: \"{} snapshot \
-         restore FILE --dir DIR\", with another directory",
-        reasons(),
-        own_name()
-    );
+    let advice = || {
+        let restore = format!(
+            "start again from a snapshot: \"{} snapshot restore FILE --dir DIR\", with another directory",
+            own_name()
+        );
+        cluster.full_disk_advice(failed).unwrap_or(restore)
+    };
+    ensure!(left > all / 2, "{}\n{left} of {all} apiservers are left, which is not a quorum; {}", reasons(), advice());
     Ok(())
 }
 
@@ -125,7 +126,11 @@ async fn check_members(cluster: &Cluster, client: &Client, failed: &[Failed]) ->
             return Err(format!("{} is not in a quorum", status.name));
         }
         if !status.voters.iter().any(|voter| voter.id == status.id) {
-            return Err(format!("{} has no vote yet", status.name));
+            return Err(format!(
+                "{0} has no vote yet; if its addition was interrupted, run \"{1} cluster remove {0}\"",
+                status.name,
+                own_name()
+            ));
         }
     }
     for member in members.iter().filter(|member| member.role == Role::Runtime) {

@@ -2,17 +2,19 @@
 //! changes). The `apiserver` binary reads and writes the files.
 
 use std::ffi::OsStr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, bail, ensure};
+use squall_server::faults::crash::step_done;
 use squall_server::flags::{RestoreFlags, SnapshotSummary};
 
 use crate::addresses::Network;
 use crate::cluster::Cluster;
 use crate::cluster_dir::{ClusterDir, raft_id};
-use crate::creation::{create, prepare};
+use crate::creation::{begin, create, prepare, remove_all};
 use crate::files::make_dir;
+use crate::lock::DirLock;
 use crate::member::{MemberName, Role};
 use crate::options::Options;
 use crate::process::Lifetime;
@@ -36,11 +38,25 @@ impl Cluster {
     /// Creates a cluster from a snapshot, without starting it. The new cluster uses the same network as the original
     /// one, because the services and pods in the snapshot have addresses there.
     pub fn restore(path: &Path, options: Options, file: &Path) -> anyhow::Result<(Self, SnapshotSummary)> {
-        let summary = snapshot_summary(file)?;
-        let (path, _lock) = prepare(path, &options)?;
+        let (path, lock) = prepare(path, &options)?;
         if Self::exists(&path) {
             bail!("there is already a cluster in {}; choose another directory with --dir", path.display());
         }
+        // The marker comes first, so that a killed restore never looks like an empty directory.
+        begin(&path, Some(file))?;
+        match Self::restore_in(path.clone(), options, file, &lock) {
+            Ok(restored) => Ok(restored),
+            Err(error) => remove_all(&path, lock).and(Err(error)),
+        }
+    }
+
+    fn restore_in(
+        path: PathBuf,
+        options: Options,
+        file: &Path,
+        lock: &DirLock,
+    ) -> anyhow::Result<(Self, SnapshotSummary)> {
+        let summary = snapshot_summary(file)?;
         let reservation = match summary.members.values().find_map(|url| Network::of_apiserver(url)) {
             Some(network) => Registry::lock()?.reserve(network, options.nodes, &path).context(
                 "services and pods in the snapshot have addresses in the network of the cluster it was taken from; \
@@ -50,8 +66,10 @@ impl Cluster {
         };
         // A read-only cluster shows the old timeline itself.
         let bump = if options.read_only { 0 } else { revision_bump(summary.revision, squall_platform::time::now()) };
-        let mut dir = create(path, options, &reservation, |dir| restore_apiservers(dir, file, bump))?;
-        dir.set_founded()?;
+        let dir = create(path, options, &reservation, |dir| {
+            dir.description.founded = true;
+            restore_apiservers(dir, file, bump, lock)
+        })?;
         Ok((Self::from_dir(dir, Lifetime::Detached, Some(reservation))?, summary))
     }
 }
@@ -111,7 +129,7 @@ fn revision_bump(revision: u64, now: jiff::Timestamp) -> u64 {
     by_clock.saturating_sub(revision).saturating_add(RestoreFlags::DEFAULT_BUMP)
 }
 
-fn restore_apiservers(dir: &ClusterDir, file: &Path, bump_revision: u64) -> anyhow::Result<()> {
+fn restore_apiservers(dir: &ClusterDir, file: &Path, bump_revision: u64, lock: &DirLock) -> anyhow::Result<()> {
     for member in dir.members().into_iter().filter(|member| member.role == Role::Apiserver) {
         let flags = RestoreFlags {
             file: file.to_owned(),
@@ -121,8 +139,11 @@ fn restore_apiservers(dir: &ClusterDir, file: &Path, bump_revision: u64) -> anyh
             bump_revision,
         };
         let mut command = Programs::find()?.command("apiserver")?;
+        // If this process is killed, the next command waits until the child has stopped writing.
+        command.stdin(lock.share()?);
         run_for_summary(command.arg("restore").args(flags.to_args()))
             .with_context(|| format!("restoring the data of {member}"))?;
+        step_done();
     }
     Ok(())
 }

@@ -9,7 +9,7 @@ use squall_api::core::v1::ConfigMap;
 use squall_client::Api;
 use squall_cluster::{MemberName, ProcessState};
 use squall_tests::processes::limit_file_size;
-use squall_tests::{Lab, wait_for};
+use squall_tests::{Lab, Scratch, require, wait_for};
 
 /// A file size limit above the size of the log after startup, and far below the total that the test writes.
 const MAX_FILE_BYTES: u64 = 256 << 10;
@@ -50,4 +50,36 @@ async fn member_with_full_disk_stops_and_rejoins() {
     let stored = lab.list(Kind::ConfigMap).await.unwrap();
     let stored: BTreeSet<String> = stored.iter().map(|object| object.meta().name.clone()).collect();
     assert_eq!(acknowledged.difference(&stored).collect::<Vec<_>>(), Vec::<&String>::new());
+}
+
+#[tokio::test]
+async fn advice_for_a_full_disk_is_to_free_space() {
+    let (scratch, ctl) = Scratch::new().unwrap();
+    let script = format!(
+        r#"mount -t tmpfs -o size=24m small disk && cd disk || exit 77
+        ctl() {{ '{}' "$@"; }}
+        ctl cluster up --detach --nodes 0 --controller-managers 1 && ctl create configmap kept || exit
+        cat /dev/zero > ballast
+        while ctl create configmap "c$((n += 1))" --from-literal="v=$(printf %9000s)" --request-timeout=3s; do :; done
+        ctl cluster up --detach > ../advice 2>&1
+        rm ballast
+        ctl cluster up --detach && ctl get configmap kept && ctl cluster down"#,
+        ctl.binary().display()
+    );
+    fs::create_dir(scratch.path().join("disk")).unwrap();
+    let mut shell = tokio::process::Command::new("unshare");
+    shell
+        .args(["--map-root-user", "--mount", "bash", "-c", &script])
+        .current_dir(scratch.path())
+        .env_remove("KUBECONFIG");
+    let output = shell.output().await.unwrap();
+    let advice = fs::read_to_string(scratch.path().join("advice"));
+    if require("user namespaces", output.status.code() != Some(77) && !output.stderr.starts_with(b"unshare")) {
+        assert!(output.status.success(), "{output:?}");
+        let advice = advice.unwrap();
+        assert!(
+            advice.contains("free some space") && !advice.contains("restore") && !advice.contains("remove"),
+            "{advice}"
+        );
+    }
 }

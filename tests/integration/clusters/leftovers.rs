@@ -203,7 +203,7 @@ async fn down_stops_all_processes_despite_corrupt_state_files() {
     ctl.succeed(UP).await.unwrap();
     fs::write(&cluster_json, "{").unwrap();
     let output = ctl.run("cluster down").await.unwrap();
-    assert_eq!(output.code, 1, "{output:?}");
+    assert_eq!(output.code, 0, "{output:?}");
     assert!(output.stderr.contains("stopped 4 processes that were running in .squall"), "{output:?}");
     assert!(output.stderr.contains("is damaged"), "{output:?}");
     assert_eq!(processes_in(dir.path()), [0; 0]);

@@ -4,6 +4,7 @@ mod damage;
 mod full_disk;
 mod hosts;
 mod journal;
+mod killed_commands;
 mod launcher;
 mod leftovers;
 mod membership;

@@ -103,7 +103,7 @@ impl Joined {
         let log = File::options().create(true).append(true).open(&path);
         let log = log.with_context(|| format!("opening {}", path.display()))?;
         // If this process is killed, its members exit too.
-        let process = ProcessFlags { end_with_stdin: true, ..ProcessFlags::default() };
+        let process = ProcessFlags { end_with_stdin: true, rotate_log: Some(path), ..ProcessFlags::default() };
         let mut command = self.programs.command(&member_spec.program)?;
         let arguments = member_spec.arguments(has_joined(&self.dir, member_spec.name));
         command.current_dir(&self.dir).args(arguments).args(process.to_args());

@@ -65,7 +65,8 @@ pub const fn is_cluster_address(ip: IpAddr) -> bool {
 /// Returns the sockets that may serve an address, in order of preference.
 pub fn candidates(address: SocketAddr) -> impl Iterator<Item = SocketAddr> {
     let port = u32::from(address.port());
-    let substitute = move |index| FIRST_SUBSTITUTE + (port + index * SUBSTITUTE_STEP) % SUBSTITUTE_RANGE;
+    let offset = move |index: u32| port.saturating_add(index.saturating_mul(SUBSTITUTE_STEP)) % SUBSTITUTE_RANGE;
+    let substitute = move |index| FIRST_SUBSTITUTE.saturating_add(offset(index));
     let substitutes = (0..substitute_count(address)).filter_map(move |index| u16::try_from(substitute(index)).ok());
     std::iter::once(address).chain(substitutes.map(move |port| SocketAddr::new(address.ip(), port)))
 }

@@ -1,15 +1,17 @@
 //! Checks whether all apiservers have the same state.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use futures_util::future::try_join_all;
 use squall_client::{Client, MemberStatus};
+use squall_platform::time::Instant;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Returns the status of all apiservers if they have the same state at the same revision.
 pub async fn check_agreement(client: &Client) -> Result<Vec<MemberStatus>, String> {
-    let mut statuses = Vec::new();
-    for endpoint in client.endpoints() {
-        statuses.push(client.member_status(&endpoint).await.map_err(|error| format!("{endpoint}: {error}"))?);
-    }
+    let statuses = statuses(client).await?;
     let states: Vec<(u64, u64)> = statuses.iter().map(|status| (status.revision, status.state_hash)).collect();
     if states.windows(2).all(|pair| pair[0] == pair[1]) {
         return Ok(statuses);
@@ -41,11 +43,41 @@ pub enum Comparison {
 /// Compares the running apiservers at the newest revision that all of them have reached. The error names an apiserver
 /// that did not respond or that lags too far behind.
 pub async fn compare(client: &Client) -> Result<Comparison, String> {
-    let mut statuses = Vec::new();
-    for endpoint in client.endpoints() {
-        statuses.push(client.member_status(&endpoint).await.map_err(|error| format!("{endpoint}: {error}"))?);
+    compare_at_common_revision(&statuses(client).await?)
+}
+
+/// Compares the apiservers at a revision that includes every write acknowledged before the call. The error says why they
+/// have not all reached one within `patience`.
+pub async fn compare_current(client: &Client, patience: Duration) -> Result<Comparison, String> {
+    let deadline = Instant::now() + patience;
+    let mut current = None;
+    loop {
+        let statuses = statuses(client).await?;
+        // A member is ready only if a quorum has confirmed that its state is current.
+        current = current.or_else(|| statuses.iter().filter(|status| status.ready).map(|status| status.revision).max());
+        let problem = match (compare_at_common_revision(&statuses), current) {
+            (Ok(same @ Comparison::Same { revision, .. }), Some(current)) if revision >= current => return Ok(same),
+            (Ok(different @ Comparison::Different { .. }), _) => return Ok(different),
+            (_, None) => "no apiserver has a quorum, so the current state is unknown".to_owned(),
+            (_, Some(current)) => {
+                format!("not all apiservers have reached revision {current}: {}", revisions(&statuses))
+            }
+        };
+        if Instant::now() >= deadline {
+            return Err(problem);
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
-    compare_at_common_revision(&statuses)
+}
+
+async fn statuses(client: &Client) -> Result<Vec<MemberStatus>, String> {
+    let status =
+        async |endpoint: String| client.member_status(&endpoint).await.map_err(|error| format!("{endpoint}: {error}"));
+    try_join_all(client.endpoints().into_iter().map(status)).await
+}
+
+fn revisions(statuses: &[MemberStatus]) -> String {
+    Vec::from_iter(statuses.iter().map(|status| format!("{} is at {}", status.name, status.revision))).join(", ")
 }
 
 fn compare_at_common_revision(statuses: &[MemberStatus]) -> Result<Comparison, String> {
@@ -56,9 +88,7 @@ fn compare_at_common_revision(statuses: &[MemberStatus]) -> Result<Comparison, S
     let Some((first, others)) = recent.split_first() else { return Err("there is no apiserver".to_owned()) };
     let common = first.keys().rev().find(|revision| others.iter().all(|other| other.contains_key(revision)));
     let Some(revision) = common.copied() else {
-        let revisions: Vec<String> =
-            statuses.iter().map(|status| format!("{} is at {}", status.name, status.revision)).collect();
-        return Err(format!("the apiservers are too far apart to be compared: {}", revisions.join(", ")));
+        return Err(format!("the apiservers are too far apart to be compared: {}", revisions(statuses)));
     };
     let hashes: Vec<(String, u64)> =
         statuses.iter().zip(&recent).map(|(status, recent)| (status.name.clone(), recent[&revision])).collect();

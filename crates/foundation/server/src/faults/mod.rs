@@ -6,10 +6,11 @@
 //!   code, look up their faults there.
 //! - `client` and `service` are the two sides of the gRPC protocol.
 //! - `taps` lets an external process intercept individual requests.
-//! - `mutants` disables safety mechanisms, to check that the tests then fail.
+//! - `mutants` disables safety mechanisms, to check that the tests then fail. `crash` kills a command between its steps.
 
 mod client;
 mod clock;
+pub mod crash;
 mod init;
 pub mod mutants;
 mod registry;

@@ -52,7 +52,7 @@ impl Faults for Service {
         let fault = request.into_inner().fault.ok_or_else(|| Status::invalid_argument("the request has no fault"))?;
         let text = format!("{fault:?}");
         self.0.inject(fault).map_err(Status::invalid_argument)?;
-        tracing::warn!(fault = text, "fault injected");
+        tracing::info!(fault = text, "fault injected");
         Ok(Response::new(InjectReply {}))
     }
 
@@ -60,7 +60,7 @@ impl Faults for Service {
         let name = request.into_inner().name;
         let receipt = self.0.heal(&name);
         let receipt = receipt.ok_or_else(|| Status::not_found(format!("no active fault is named {name:?}")))?;
-        tracing::warn!(fault = name, receipt = receipt.text, "fault healed");
+        tracing::info!(fault = name, receipt = receipt.text, "fault healed");
         Ok(Response::new(HealReply { receipt: Some(receipt) }))
     }
 
@@ -78,7 +78,7 @@ impl Faults for Service {
         let fault = fault.ok_or_else(|| Status::invalid_argument("the request has no fault"))?;
         let text = format!("{name}: {fault:?}");
         self.0.inject_pod_fault(&name, fault).map_err(Status::invalid_argument)?;
-        tracing::warn!(fault = text, "fault injected");
+        tracing::info!(fault = text, "fault injected");
         Ok(Response::new(InjectReply {}))
     }
 

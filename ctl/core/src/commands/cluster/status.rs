@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use serde_json::json;
-use squall_cluster::MemberReport;
+use squall_cluster::{MemberReport, own_name};
 use squall_lab::faults::manual::active_faults;
 
 use super::open;
@@ -31,6 +31,12 @@ pub async fn status(args: StatusArgs, dir: &Path) -> Result<(), Failure> {
     print_cells(&cells, GAP);
     if rows.iter().filter_map(|row| row.status.as_ref()).all(|status| !status.ready) {
         line_error("no apiserver has a quorum");
+    }
+    if let Some(name) = cluster.in_transit() {
+        line_error(&format!(
+            "{name} is being added or removed; if that was interrupted, run \"{} cluster remove {name}\"",
+            own_name()
+        ));
     }
     for fault in faults.iter().filter(|fault| !cluster.members().contains(&fault.member)) {
         line_error(&format!("{} is {}", fault.member, fault.text));
