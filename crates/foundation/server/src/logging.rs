@@ -10,9 +10,9 @@ use std::time::Duration;
 use anyhow::Context as _;
 use parking_lot::Mutex;
 use squall_platform::time::Instant;
-use tracing::{Event, Level, Metadata};
-use tracing_subscriber::filter::{FilterExt, Targets};
-use tracing_subscriber::layer::{Context, Filter};
+use tracing::{Event, Level, Subscriber};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Layer};
 use tracing_subscriber::prelude::*;
 
 use crate::flags::ProcessFlags;
@@ -38,7 +38,7 @@ pub(crate) fn init(flags: &ProcessFlags) -> anyhow::Result<()> {
         io::stderr()
     };
     let lines = tracing_subscriber::fmt::layer().with_writer(writer).with_ansi(false);
-    tracing_subscriber::registry().with(lines.with_filter(filter.and(WithoutRepeats::default()))).init();
+    tracing_subscriber::registry().with(lines).with(WithoutRepeats::default()).with(filter).init();
     Ok(())
 }
 
@@ -81,20 +81,8 @@ impl WithoutRepeats {
     }
 }
 
-impl<S> Filter<S> for WithoutRepeats {
-    fn enabled(&self, _: &Metadata<'_>, _: &Context<'_, S>) -> bool {
-        true
-    }
-
-    fn callsite_enabled(&self, _: &'static Metadata<'static>) -> tracing::subscriber::Interest {
-        tracing::subscriber::Interest::always()
-    }
-
-    fn max_level_hint(&self) -> Option<tracing::level_filters::LevelFilter> {
-        Some(tracing::level_filters::LevelFilter::TRACE)
-    }
-
-    fn event_enabled(&self, event: &Event<'_>, _: &Context<'_, S>) -> bool {
+impl<S: Subscriber> Layer<S> for WithoutRepeats {
+    fn event_enabled(&self, event: &Event<'_>, _: Context<'_, S>) -> bool {
         let module = event.metadata().target();
         match *event.metadata().level() {
             Level::ERROR | Level::WARN => {
@@ -123,10 +111,9 @@ mod tests {
         let log = tempfile::NamedTempFile::new().unwrap();
         let lines =
             tracing_subscriber::fmt::layer().with_writer(log.reopen().unwrap()).without_time().with_target(false);
-        let subscriber =
-            tracing_subscriber::registry().with(lines.with_ansi(false).with_filter(WithoutRepeats::default()));
+        let subscriber = tracing_subscriber::registry().with(lines.with_ansi(false)).with(WithoutRepeats::default());
         tracing::subscriber::with_default(subscriber, || {
-            for peer in [1, 1, 2, 1, 0, 1, 1] {
+            for peer in [1, 1, 1, 2, 1, 0, 1, 1] {
                 match peer {
                     0 => tracing::info!("back"),
                     _ => tracing::warn!(peer, "lost"),
