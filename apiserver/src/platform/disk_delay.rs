@@ -7,6 +7,11 @@ use parking_lot::Mutex;
 use squall_platform::is_simulated;
 use squall_platform::process::ProcessLocal;
 
+use super::faulty_disk::sync_delay;
+
+/// How soon a blocked thread notices that the disk was healed.
+const HEALING_DELAY: Duration = Duration::from_millis(20);
+
 /// The delays for which no task has slept yet.
 static PENDING: ProcessLocal<Mutex<Duration>> = ProcessLocal::new(Mutex::default);
 
@@ -21,8 +26,15 @@ impl DiskDelay {
             let mut pending = PENDING.lock();
             *pending = pending.saturating_add(delay);
         } else {
-            #[expect(clippy::disallowed_methods, reason = "this blocks only the disk thread, as a slow disk would")]
-            std::thread::sleep(delay);
+            let mut left = delay;
+            while !left.is_zero() && sync_delay().is_some() {
+                #[expect(
+                    clippy::disallowed_methods,
+                    reason = "this blocks only the disk thread, as a slow disk would"
+                )]
+                std::thread::sleep(left.min(HEALING_DELAY));
+                left = left.saturating_sub(HEALING_DELAY);
+            }
         }
     }
 
@@ -31,10 +43,12 @@ impl DiskDelay {
         Self(if is_simulated() { std::mem::take(&mut *PENDING.lock()) } else { Duration::ZERO })
     }
 
-    /// Waits until the delay has passed.
+    /// Waits until the delay has passed, or the disk is healed.
     pub async fn wait(self) {
         if !self.0.is_zero() {
-            tokio::time::sleep(self.0).await;
+            let mut updates = squall_server::faults::process().updates();
+            // Either outcome ends the delay.
+            drop(tokio::time::timeout(self.0, updates.wait_for(|_| sync_delay().is_none())).await);
         }
     }
 }

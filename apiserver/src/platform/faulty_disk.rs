@@ -40,7 +40,7 @@ fn disk_full() -> Option<FaultMatch<()>> {
 }
 
 /// Returns the active fault that delays each fsync, if any.
-fn sync_delay() -> Option<FaultMatch<Duration>> {
+pub(super) fn sync_delay() -> Option<FaultMatch<Duration>> {
     process().worst(|what| match what {
         What::Disk(disk) if disk.sync_delay_ms > 0 => Some(Duration::from_millis(disk.sync_delay_ms)),
         _ => None,

@@ -30,11 +30,13 @@ pub struct Attempts {
     rejected_in_a_row: usize,
     /// The latest response that named a lost quorum, and the number of its attempt.
     no_quorum: Option<(usize, Status)>,
+    /// The latest rejection, if every apiserver has just rejected the call.
+    rejection: Option<Status>,
 }
 
 impl Attempts {
     pub const fn new(apiservers: usize) -> Self {
-        Self { apiservers, count: 0, refused: 0, rejected_in_a_row: 0, no_quorum: None }
+        Self { apiservers, count: 0, refused: 0, rejected_in_a_row: 0, no_quorum: None, rejection: None }
     }
 
     /// Records a failed attempt, and returns the status that explains the failures best.
@@ -47,6 +49,8 @@ impl Attempts {
         self.count = self.count.saturating_add(1);
         self.refused = self.refused.saturating_add(usize::from(kind == Some(ConnectionRefused)));
         self.rejected_in_a_row = if is_rejected { self.rejected_in_a_row.saturating_add(1) } else { 0 };
+        let rejection =
+            std::mem::replace(&mut self.rejection, (self.rejected_in_a_row >= self.apiservers).then(|| status.clone()));
         if has_no_quorum {
             self.no_quorum = Some((self.count, status.clone()));
         }
@@ -55,7 +59,8 @@ impl Attempts {
             Some((_, no_quorum)) => no_quorum.clone(),
             // Several timers can end an attempt, each with its own wording.
             None if kind == Some(TimedOut) || (is_transport_error(&status) && status.code() == Code::Cancelled) => {
-                timed_out()
+                // The deadline of the call may have cut short an attempt that would have been rejected too.
+                rejection.unwrap_or_else(timed_out)
             }
             None => status,
         }
@@ -118,6 +123,7 @@ mod tests {
             ("reset refused refused refused", [false, true], "refused"),
             ("refused refused refused refused refused refused", [true, true], "refused"),
             ("refused silent refused refused silent", [false, false], "no response"),
+            ("reset reset reset silent", [false, false], "reset"),
             ("refused quorum refused refused", [false, true], "quorum"),
             ("quorum silent silent silent silent", [false, false], "no response"),
         ] {

@@ -46,7 +46,7 @@ impl Lanes {
             for lane in [&self.forward, &self.back] {
                 lane.wait_until_open(&lane.waiting, 1).await;
                 if let Some(due) = lane.delivery_time(1) {
-                    sleep_until(due).await;
+                    lane.delay_until(due).await;
                 }
             }
             Ok(())
@@ -165,6 +165,16 @@ impl Lane {
         })
     }
 
+    /// Waits until bytes are due, or until no fault delays this direction any longer.
+    async fn delay_until(&self, due: Instant) {
+        let mut condition = self.condition.subscribe();
+        tokio::select! {
+            biased;
+            () = sleep_until(due) => {}
+            _ = condition.wait_for(|now| now.delay.is_zero() && now.jitter.is_zero()) => {}
+        }
+    }
+
     async fn write_chunks(
         &self,
         mut write: impl AsyncWrite + Unpin,
@@ -173,7 +183,7 @@ impl Lane {
         let mut free = Instant::now();
         while let Some(chunk) = chunks.recv().await {
             if let Some(due) = chunk.due {
-                sleep_until(due).await;
+                self.delay_until(due).await;
             }
             let count = chunk.bytes.len() as u64;
             self.wait_until_open(&self.held, count).await;
