@@ -52,7 +52,8 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
             None => std::future::pending().await,
         }
     };
-    tracing::info!(name = flags.name, ?timing, "started");
+    tracing::info!(name = %flags.name, "started");
+    tracing::debug!(?timing);
     tokio::select! {
         never = track_idleness(&caches, timing.leader_lease.saturating_mul(2), idle) => match never {},
         never = serving => match never {},
@@ -139,10 +140,10 @@ async fn run_term<C>(
     controllers: impl AsyncFnOnce() -> C,
     stopping: &CancellationToken,
 ) -> bool {
-    tracing::info!(transitions = term.transitions, "became leader");
+    tracing::info!(election = term.transitions, "this controller-manager is now the leader");
     let working = async {
         let _handles = controllers().await;
-        tracing::info!("the controllers are running");
+        tracing::debug!("the controllers are running");
         std::future::pending::<()>().await;
     };
     let stop = tokio::select! {

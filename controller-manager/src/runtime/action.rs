@@ -180,6 +180,17 @@ pub struct Plan {
     pub requeue_after: Option<Duration>,
     /// Minimum time until the next reconciliation, so that an expensive reconciliation handles several changes at once.
     pub cooldown: Duration,
+    /// What the actions scale, for the log.
+    pub scaling: Option<Scaling>,
+}
+
+/// A change of the number of pods.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Scaling {
+    /// What changes, such as `created 2 pods`.
+    pub what: String,
+    /// The state that calls for the change.
+    pub why: String,
 }
 
 impl Plan {

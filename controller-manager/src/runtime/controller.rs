@@ -200,7 +200,11 @@ impl Runner {
             return (Attempt::Succeeded, plan.cooldown);
         }
         let least = if lean::is_without_network_faults() { self.lean_cooldown } else { Duration::ZERO };
-        (self.execute(key, plan.actions, revisions).await, plan.cooldown.max(least))
+        let attempt = self.execute(key, plan.actions, revisions).await;
+        if let (Attempt::Succeeded, Some(scaling)) = (&attempt, plan.scaling) {
+            tracing::info!(controller = %self.name, object = %key, why = scaling.why, "{}", scaling.what);
+        }
+        (attempt, plan.cooldown.max(least))
     }
 
     /// Waits until the caches contain all previous writes for the key, so that no plan uses state older than the

@@ -16,7 +16,7 @@ pub mod ownership;
 mod queue;
 mod untyped;
 
-pub use action::{Action, Plan};
+pub use action::{Action, Plan, Scaling};
 pub use cached_kind::CachedKind;
 pub use caches::{Caches, ObjectChange};
 pub use controller::{Controller, Handle, start};

@@ -151,7 +151,12 @@ impl Elector {
     fn observe(&mut self, record: &LeaseSpec) -> Instant {
         match &self.observed {
             Some((seen, since)) if seen == record => *since,
-            _ => {
+            earlier => {
+                let leader = record.holder_identity.as_deref().unwrap_or_default();
+                let is_new = earlier.as_ref().is_none_or(|(seen, _)| seen.holder_identity != record.holder_identity);
+                if is_new && !leader.is_empty() && leader != self.config.identity {
+                    tracing::info!(%leader, "standing by");
+                }
                 let now = Instant::now();
                 self.observed = Some((record.clone(), now));
                 now

@@ -111,6 +111,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
             recorder: recorder.clone(),
             timing,
             assumes_worst_case: flags.late_services,
+            logs_pods: !squall_platform::is_simulated(),
             host_ip: range.node().to_string(),
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
             allocations: Arc::default(),
@@ -125,7 +126,8 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
     };
     let fields = format!("spec.nodeName={name}");
     let served_nodes = || vec![ServedNode::new(name, range, &nodes)];
-    tracing::info!(node = name, ?timing, "started");
+    tracing::info!(node = %name, "started");
+    tracing::debug!(?timing);
     tokio::select! {
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),

@@ -263,7 +263,7 @@ impl ContainerTask {
     }
 
     fn record(&self, event_type: EventType, reason: &'static str, message: String) {
-        self.context.recorder.record(EventRecord { object: self.object.clone(), event_type, reason, message });
+        self.context.record(EventRecord { object: self.object.clone(), event_type, reason, message });
     }
 
     async fn notify(&self, message: Message) {

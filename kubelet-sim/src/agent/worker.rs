@@ -298,7 +298,7 @@ impl Worker {
         let PodEvent { container, event_type, reason, message } = event;
         let object =
             container.map_or_else(|| ObjectId::of(self.pod.as_ref()), |index| container_reference(&self.pod, index));
-        self.context.recorder.record(EventRecord { object, event_type, reason, message });
+        self.context.record(EventRecord { object, event_type, reason, message });
     }
 
     /// Plans and performs the next actions, and reports the status. Returns the time of the next sync.
@@ -398,6 +398,7 @@ impl Worker {
         let api: Api<Pod> = Api::new(self.context.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {
+                self.context.log_readiness(&self.pod, &pod);
                 self.set_pod(Arc::new(without_token_volume(pod)));
                 true
             }

@@ -175,6 +175,7 @@ impl Host {
                 recorder,
                 timing: *timing,
                 assumes_worst_case: self.shared.assumes_worst_case,
+                logs_pods: false,
                 host_ip: self.range.node().to_string(),
                 addresses: Arc::new(Mutex::new(AddressPool::new(self.range))),
                 allocations: Arc::default(),

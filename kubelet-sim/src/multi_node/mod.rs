@@ -123,7 +123,8 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
     let hosts = Arc::new(hosts);
     squall_server::faults::init_with(&flags.faults, Arc::new(Faults::new(hosts.clone())))?;
     hosts.values().for_each(|host| host.start());
-    tracing::info!(?nodes, ?timing, "started");
+    tracing::info!(?nodes, "started");
+    tracing::debug!(?timing);
 
     let network = InProcessRuntime::new(&config);
     let network = RuntimeClient::new(Transport::InProcess(Arc::new(move |request| network.handle(request))));

@@ -97,7 +97,7 @@ fn reconcile(
     });
     // Each reconciliation visits every node, and in a large cluster some node is always changing, so limit the rate.
     let cooldown = COOLDOWN_PER_100_NODES.saturating_mul(u32::try_from(nodes.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { requeue_after: waits.min(), cooldown, actions }
+    Plan { requeue_after: waits.min(), cooldown, actions, scaling: None }
 }
 
 fn event(observed: &Observed, event_type: EventType, reason: &'static str, message: String) -> EventRecord {

@@ -17,7 +17,7 @@ use super::proportional::{self, ActiveSet};
 use super::rolling::{self, Limits, Sizes};
 use super::{Observed, history, revision, status};
 use crate::runtime::ownership::{Claim, claim, claim_action};
-use crate::runtime::{Action, Plan};
+use crate::runtime::{Action, Plan, Scaling};
 
 /// Decides what to do for a Deployment.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
@@ -43,7 +43,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let ignore_new = is_new_generation && Mutant::TrustStatus.is_on();
     let new = find_new(deployment, &mut owned).filter(|_| !ignore_new);
     let step = Reconciliation { observed, deployment, limits: Limits::of(deployment), timing, now, owned, new };
-    step.plan()
+    let plan = step.plan();
+    Plan { scaling: step.describe_scaling(&plan.actions), ..plan }
 }
 
 /// Handles a selector that matches everything. As in Kubernetes, this only records a warning and updates the observed
@@ -96,6 +97,28 @@ impl Reconciliation<'_> {
             return self.scale_only();
         }
         if recreates { self.recreate() } else { self.roll() }
+    }
+
+    fn describe_scaling(&self, actions: &[Action]) -> Option<Scaling> {
+        let messages = actions.iter().filter_map(|action| match action {
+            Action::Record(event) if event.reason == "ScalingReplicaSet" => Some(event.message.replacen('S', "s", 1)),
+            _ => None,
+        });
+        let what = messages.reduce(|all, next| format!("{all}, and {next}"))?;
+        let Limits { desired, .. } = self.limits;
+        let available = total(self.owned.iter().map(|set| set.status.available_replicas));
+        let why = match self.deployment.spec.strategy.r#type.as_str() {
+            _ if self.deployment.spec.paused || self.is_scaling_event() || self.old_sets().next().is_none() => {
+                format!("replicas is {desired}")
+            }
+            "Recreate" => "the strategy Recreate removes all old pods before it creates new ones".to_owned(),
+            _ => format!(
+                "rolling update with {available} pods available; it keeps at least {} available, and at most {} in all",
+                self.limits.min_available(),
+                self.limits.max_total()
+            ),
+        };
+        Some(Scaling { what, why })
     }
 
     fn new_set(&self) -> Option<&ReplicaSet> {

@@ -52,7 +52,7 @@ pub fn plan(observed: &ObservedJob, timing: &Timing, now: Timestamp) -> Plan {
     let requeue_after = delays.min();
     let actions = JobUpdate::new(&snapshot, change, outcome, now).actions(observed.failure.as_deref());
     let hundreds = u32::try_from(snapshot.pods.len() / 100).unwrap_or(u32::MAX).min(100);
-    Plan { actions, requeue_after, cooldown: COOLDOWN_PER_100_PODS.saturating_mul(hundreds) }
+    Plan { actions, requeue_after, cooldown: COOLDOWN_PER_100_PODS.saturating_mul(hundreds), scaling: None }
 }
 
 /// Adopts and releases pods. An adopted pod gets the tracking finalizer, and a released pod loses it.

@@ -14,7 +14,7 @@ use super::ranking;
 use super::{Counts, Failure, Observed, Owner};
 use crate::controllers::availability::until_available;
 use crate::runtime::ownership::{Claim, claim, claim_action_for_reference};
-use crate::runtime::{Action, Plan};
+use crate::runtime::{Action, Plan, Scaling};
 
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
 const BURST_REPLICAS: usize = 500;
@@ -44,17 +44,20 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     if counts != owner.status || failure != owner.failure || owner.observed_generation != owner.meta.generation {
         actions.push(Action::UpdateStatus(Box::new((observed.with_status)(counts, failure))));
     }
-    if owner.meta.deletion_timestamp.is_none() {
-        if active.len() < desired {
-            actions.push(Action::SlowStart(create(owner, desired.saturating_sub(active.len()).min(BURST_REPLICAS))));
-        } else if active.len() > desired {
-            actions.push(delete(observed, active, desired, now));
-        }
-    }
+    let (existing, count) = (active.len(), active.len().abs_diff(desired).min(BURST_REPLICAS));
+    let scaling = (owner.meta.deletion_timestamp.is_none() && count > 0).then(|| {
+        let (verb, action) = match existing < desired {
+            true => ("created", Action::SlowStart(create(owner, count))),
+            false => ("deleted", delete(observed, active, desired, now)),
+        };
+        actions.push(action);
+        let what = format!("{verb} {count} {}", if count == 1 { "pod" } else { "pods" });
+        Scaling { what, why: format!("it had {existing}, and needs {desired}") }
+    });
     // Each reconciliation counts all pods, and in a large set some pod is always changing, so limit the rate.
     let cooldown =
         COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { actions, requeue_after, cooldown }
+    Plan { actions, requeue_after, cooldown, scaling }
 }
 
 fn create(owner: &Owner, count: usize) -> Vec<Action> {

@@ -56,7 +56,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     // Each reconciliation visits all pods, and in a large set some pod is always changing, so limit the rate.
     let cooldown =
         COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
-    Plan { actions, requeue_after, cooldown }
+    Plan { actions, requeue_after, cooldown, scaling: None }
 }
 
 /// Decides whether to keep, adopt or release a pod. As in Kubernetes, a StatefulSet only owns pods whose names match
