@@ -245,6 +245,14 @@ impl ClientProcess {
         Ok(String::from_utf8_lossy(&tail).into_owned())
     }
 
+    /// Returns the first line of the output that reports an error.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn error_line(&self) -> Option<String> {
+        let text = std::fs::read_to_string(&self.output).ok()?;
+        text.lines().find(|line| line.starts_with("error: ")).map(str::to_owned)
+    }
+
     /// Returns the last non-blank line of the output.
     #[must_use]
     pub fn last_line(&self) -> String {

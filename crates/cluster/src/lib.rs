@@ -88,6 +88,8 @@ pub use multi_node::member_of;
 pub use options::{Options, Suite};
 pub use pki::{Authority, Subject};
 pub use process::Lifetime;
+#[doc(hidden)]
+pub use process::ProcessId;
 pub use process::{ProcessState, ended};
 pub use programs::{Programs, own_name, simulator_command};
 pub use ready::{wait_until_ready, wait_until_usable};

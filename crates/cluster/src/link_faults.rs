@@ -60,8 +60,9 @@ impl Cluster {
 
     /// Returns the active link faults. Their receipts count the effects in the members that respond.
     pub async fn link_faults(&self) -> anyhow::Result<Vec<InForce>> {
-        let LinkFaults { faults, .. } = read_faults(&self.dir().join(LINK_FAULTS))?;
-        if faults.is_empty() {
+        let LinkFaults { faults, ranges } = read_faults(&self.dir().join(LINK_FAULTS))?;
+        // Even without faults, the members must read a file that exists. Its last writer may have been killed.
+        if faults.is_empty() && ranges.is_empty() {
             return Ok(Vec::new());
         }
         let queries = self.members().into_iter().map(|member| timeout(QUERY_TIMEOUT, self.sync_links(member)));

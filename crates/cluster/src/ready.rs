@@ -78,7 +78,7 @@ async fn wait(
             check_quorum(cluster, &failed)?;
         }
         if let Some(paused) = cluster.members().into_iter().find(|m| cluster.state(*m).0 == ProcessState::Paused) {
-            bail!("{paused} is paused; resume it with \"{} cluster resume {paused}\"", own_name());
+            bail!("{paused} is paused; resume it with \"{} fault heal {paused}\"", own_name());
         }
         match readiness {
             Ok(()) if failed.len() == known => {

@@ -90,6 +90,13 @@ pub fn local_cluster(global: &Global) -> Result<LocalCluster, Failure> {
     }
 }
 
+/// Returns the directory of the cluster that a command for objects uses, if that cluster is on this machine.
+pub fn cluster_behind(global: &Global) -> Option<PathBuf> {
+    let target = kubeconfig::target(global).ok().filter(|_| !squall_platform::is_simulated())?;
+    let homes = kubeconfig::files(global).unwrap_or_default().into_iter().filter_map(|file| home_of(&file));
+    homes.chain(default_dir().ok()).find(|dir| describes(&target, dir))
+}
+
 /// Returns the first file in `KUBECONFIG`, unless the variable names the cluster in `dir`.
 pub fn other_kubeconfig(dir: &Path) -> Option<PathBuf> {
     let listed = kubeconfig::from_environment();

@@ -91,6 +91,11 @@ impl Context {
         connection.client(Secrets::NamesOnly).ok()
     }
 
+    /// Returns the flags that every command has.
+    pub fn global(&self) -> &Global {
+        &self.global
+    }
+
     /// Returns `--request-timeout`, if it is set.
     pub fn request_timeout(&self) -> Option<Duration> {
         request_timeout(&self.global)

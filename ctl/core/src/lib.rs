@@ -9,6 +9,7 @@ pub mod context;
 mod download;
 mod extension;
 pub mod failure;
+pub mod inputs;
 pub mod interruption;
 mod kinds;
 mod kubeconfig;

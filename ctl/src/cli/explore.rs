@@ -6,8 +6,9 @@ use std::time::Duration;
 use clap::Args;
 use squall_api::duration;
 use squall_cluster::Part;
+use squall_ctl_core::cli::Shard;
 use squall_ctl_core::cli::StatusOutput;
-use squall_explore::{Plan, Shard};
+use squall_explore::Plan;
 
 /// The flags of `squall explore`.
 #[derive(Debug, Args)]

@@ -7,12 +7,14 @@ use squall_client::files;
 use squall_cluster::own_name;
 use squall_ctl_core::cli::Global;
 use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_ctl_core::inputs::checksum;
 use squall_ctl_core::interruption::Interruption;
 use squall_ctl_core::output::{line, line_error, text};
 use squall_explore::{
     self as explore, Document, MANIFEST_DIRS, ManifestSource, Options, Outcome, Progress, Project, Report,
     ReproduceCommand,
 };
+use squall_lab::series::Series;
 
 use crate::cli::ExploreArgs;
 
@@ -30,7 +32,12 @@ const EXIT_INCONCLUSIVE: u8 = 4;
 /// Runs the command.
 pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
     if !args.merge.is_empty() {
-        return finish(&args, &merge_reports(&args.merge).map_err(|failure| failure.with_code(EXIT_USAGE))?);
+        let report = merge_reports(&args.merge).map_err(|failure| failure.with_code(EXIT_USAGE))?;
+        finish(&args, &report)?;
+        let missing = report.series.and_then(|series| series.missing());
+        return missing.map_or(Ok(()), |missing| {
+            Err(Failure::error(format!("the reports have {missing}")).with_code(EXIT_INCONCLUSIVE))
+        });
     }
     let config = load_config(global, &args).map_err(|failure| failure.with_code(EXIT_USAGE))?;
     if args.new && Path::new(CONFIG_FILE).exists() {
@@ -54,7 +61,9 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
     };
     let work = async {
         if !args.new {
-            return finish(&args, &explore::explore(&config, &options, print_progress).await?);
+            let report = explore::explore(&config, &options, print_progress).await?;
+            let series = args.shard.map(|shard| Series::new(checksum(&inputs(&options.command)), Some(shard)));
+            return finish(&args, &Report { series, ..report });
         }
         write(Path::new(CONFIG_FILE), &explore::describe(&config, &options).await?)?;
         line(&format!("{} explore {CONFIG_FILE}{}", own_name(), if args.builtin { " --builtin" } else { "" }));
@@ -190,6 +199,12 @@ fn print_progress(event: Progress<'_>) {
     });
 }
 
+/// Returns the arguments and files that determine the plans. The number of clusters does not.
+fn inputs(command: &ReproduceCommand) -> Vec<String> {
+    let arguments = command.args.iter().skip(1).take_while(|word| *word != "--clusters");
+    arguments.chain(&command.trailing).cloned().chain([CONFIG_FILE.to_owned()]).collect()
+}
+
 fn merge_reports(paths: &[PathBuf]) -> Result<Report, Failure> {
     let mut all = Report::default();
     for path in paths {
@@ -197,6 +212,12 @@ fn merge_reports(paths: &[PathBuf]) -> Result<Report, Failure> {
             |error| Failure::error(format!("{} is not a report from \"explore -o json\": {error}", path.display()));
         let report: Report = serde_json::from_str(&read(path)?).map_err(invalid)?;
         all.program.clone_from(&report.program);
+        match (&mut all.series, &report.series) {
+            (Some(known), Some(other)) => {
+                known.merge(other).map_err(|error| Failure::error(format!("{}: {error}", path.display())))?;
+            }
+            (known, other) => *known = known.take().or_else(|| other.clone()),
+        }
         all.merge(report);
     }
     Ok(all)

@@ -103,6 +103,6 @@ async fn member_without_a_quorum_says_so_and_clients_move_on() -> Result<()> {
     for command in ["get namespaces", "create configmap lost", "why"] {
         wait_for_error(&ctl, command, "fault heal --all").await?;
     }
-    heal(&ctl, "apiserver-0 healed").await?;
+    heal(&ctl, "apiserver-0 runs again").await?;
     ctl.succeed(&isolated).await.map(drop)
 }

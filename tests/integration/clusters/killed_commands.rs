@@ -24,9 +24,9 @@ async fn members_of_healthy_cluster(ctl: &Ctl, prefix: &str) -> Vec<String> {
         Vec::from_iter(status.stdout.split_whitespace().filter(|it| it.starts_with(prefix)).map(str::to_owned))
     };
     assert!(checked.starts_with(&format!("all {} ", names("apiserver-").len())), "{checked}{status:?}");
-    let nodes =
-        names("kubelet-").iter().map(|kubelet| kubelet.replace("kubelet", "node")).collect::<Vec<_>>().join(" ");
-    ctl.wait_for_value("get nodes -o jsonpath={.items[*].metadata.name}", &nodes).await.unwrap();
+    let mut nodes = Vec::from_iter(names("kubelet-").iter().map(|kubelet| kubelet.replace("kubelet", "node")));
+    nodes.sort();
+    ctl.wait_for_value("get nodes -o jsonpath={.items[*].metadata.name}", &nodes.join(" ")).await.unwrap();
     names(prefix)
 }
 

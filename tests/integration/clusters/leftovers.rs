@@ -63,7 +63,7 @@ async fn up_fails_if_a_member_is_paused() {
         ctl.succeed(&format!("cluster pause {member}")).await.unwrap();
         let output = ctl.run(UP).await.unwrap();
         assert_eq!(output.code, 1, "{output:?}");
-        let hint = format!("error: {member} is paused; resume it with \"ctl cluster resume {member}\"\n");
+        let hint = format!("error: {member} is paused; resume it with \"ctl fault heal {member}\"\n");
         assert_eq!(output.stderr, hint);
         assert_eq!(running_members(&ctl).await.unwrap(), before);
         ctl.succeed(&format!("cluster resume {member}")).await.unwrap();

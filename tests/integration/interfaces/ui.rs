@@ -139,11 +139,12 @@ async fn faults_are_injected_and_healed_by_clicking() {
     let line = "[data-thing='link/apiserver-0/apiserver-1']";
     act_on(&browser, line, ".harm").await.unwrap();
     act_on(&browser, &format!("{line}.cut"), "[name=heal]").await.unwrap();
-    browser.wait_until("document.querySelector('#notice').innerText.startsWith('healed cut-1')").await.unwrap();
+    browser.wait_until("document.querySelector('#notice').innerText.startsWith('cut-1 healed')").await.unwrap();
 
     act_on(&browser, ".workload h3 button", "[value*='fault unready']").await.unwrap();
     browser.wait_for_text("Every request fails").await.unwrap();
-    browser.click("#faults li [name=heal]").await.unwrap();
+    browser.wait_for_text("hit by the fault unready-1").await.unwrap();
+    act_on(&browser, ".pod.errs", "[name=heal]").await.unwrap();
     browser.wait_for_text("complete: 3 of 3 run v1").await.unwrap();
 
     // A version whose pods are ready but fail every request.

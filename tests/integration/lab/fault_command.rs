@@ -25,21 +25,20 @@ async fn fault_command_injects_lists_and_heals_faults() {
     let list = ctl.run("fault list -o json").await.unwrap();
     let list: Value = serde_json::from_str(&list.stdout).unwrap();
     let names: Vec<&str> = list.as_array().unwrap().iter().filter_map(|fault| fault["name"].as_str()).collect();
-    // The clock fault of `kubelet-0` is not listed, because a paused process cannot be queried for its faults.
-    assert_eq!(names, ["cut-1/0", "disk-1", "hold-1", "kubelet-0"]);
+    assert_eq!(names, ["cut-1/0", "clock-1", "hold-1", "disk-1", "kubelet-0"]);
+    assert!(ctl.run("fault heal clock-1").await.unwrap().stderr.contains("kubelet-0 is frozen"));
     let healed = ctl.run("fault heal cut-1").await.unwrap();
     assert!(healed.stdout.contains("connections kept waiting"), "{healed:?}");
     ctl.succeed(linked).await.unwrap();
     let killed = ctl.run("fault kill node-0").await.unwrap();
     assert!(killed.stdout.starts_with("kill-1: "), "{killed:?}");
     let healed = ctl.run("fault heal kill-1").await.unwrap();
-    assert_eq!(healed.stdout, "runtime-0 healed (not running)\nkubelet-0 healed (not running)\n", "{healed:?}");
+    assert_eq!(
+        healed.stdout, "kill-1 healed (kill node-0): runtime-0 runs again; kubelet-0 runs again\n",
+        "{healed:?}"
+    );
     ctl.succeed("fault kill controller-manager-0").await.unwrap();
-    for _ in 0..2 {
-        // The first round resumes the paused kubelet. Only the second round can then find and heal the kubelet's clock
-        // fault.
-        ctl.succeed("fault heal --all").await.unwrap();
-    }
+    ctl.succeed("fault heal --all").await.unwrap();
     assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
     let down = ctl.run("cluster down --delete").await.unwrap();
     assert_eq!(down.code, 0, "{down:?}");
@@ -71,7 +70,7 @@ async fn node_partition_blocks_logs_and_history_shows_authors() {
     assert_eq!((rejected.code, rejected.stdout.as_str()), (1, ""), "{rejected:?}");
     let healed = ctl.run("fault heal --all").await.unwrap();
     assert!(
-        healed.stdout.contains("apiserver-0 → kubelet-0") && healed.stdout.contains("connections broken off"),
+        healed.stdout.contains("apiservers → node-0") && healed.stdout.contains("connections broken off"),
         "{healed:?}"
     );
     assert_eq!(ctl.run(logs).await.unwrap().stdout, log_output.stdout);
@@ -136,14 +135,16 @@ async fn pods_and_nodes_are_broken_by_hand_and_judged_afterwards() {
     for command in [
         "cluster kill deployment/web raft-leader",
         "wait pods --all --for=jsonpath={.status.containerStatuses[0].restartCount}=1",
+        "rollout status deployment web",
     ] {
         ctl.succeed(command).await.unwrap();
     }
-    for next in ["cluster down", "cluster up --detach"] {
+    // A stopped cluster cannot confirm its final state.
+    for (code, next) in [(0, "cluster down"), (4, "cluster up --detach")] {
         let judged = ctl.run("chaos judge -o json").await.unwrap();
-        assert_eq!(judged.code, 0, "{judged:?}");
+        assert_eq!(judged.code, code, "{judged:?}");
         let record = serde_json::from_str::<Value>(&judged.stdout).unwrap()[0].take();
-        assert_eq!(record["faults"].as_array().unwrap().len(), 7, "{record}");
+        assert_eq!(record["faults"].as_array().unwrap().len(), 6, "{record}");
         assert!(record["verdict"]["dips"][0]["chargedTo"].to_string().contains("unready-1"), "{record}");
         ctl.succeed(next).await.unwrap();
     }

@@ -15,3 +15,4 @@ use tokio::sync::Mutex;
 
 /// Serializes the tests that need the whole machine. On two cores, concurrent runs would disturb the timing of faults.
 static SERIAL: Mutex<()> = Mutex::const_new(());
+mod without_proxy;

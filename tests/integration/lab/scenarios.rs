@@ -255,6 +255,7 @@ impl FaultyApi {
             commands: &self.commands,
             slot: 0,
             namespace: "default",
+            resolved: &[],
         };
         let mut active = fault.inject("api", &context).await.unwrap();
         let mut result = None;

@@ -49,10 +49,15 @@ pub async fn compare(client: &Client) -> Result<Comparison, String> {
 /// Compares the apiservers at a revision that includes every write acknowledged before the call. The error says why they
 /// have not all reached one within `patience`.
 pub async fn compare_current(client: &Client, patience: Duration) -> Result<Comparison, String> {
+    compare_members(client, &client.endpoints(), patience).await
+}
+
+/// Like [`compare_current`], for the apiservers with these URLs.
+pub async fn compare_members(client: &Client, urls: &[String], patience: Duration) -> Result<Comparison, String> {
     let deadline = Instant::now() + patience;
     let mut current = None;
     loop {
-        let statuses = statuses(client).await?;
+        let statuses = statuses_of(client, urls).await?;
         // A member is ready only if a quorum has confirmed that its state is current.
         current = current.or_else(|| statuses.iter().filter(|status| status.ready).map(|status| status.revision).max());
         let problem = match (compare_at_common_revision(&statuses), current) {
@@ -71,9 +76,13 @@ pub async fn compare_current(client: &Client, patience: Duration) -> Result<Comp
 }
 
 async fn statuses(client: &Client) -> Result<Vec<MemberStatus>, String> {
+    statuses_of(client, &client.endpoints()).await
+}
+
+async fn statuses_of(client: &Client, urls: &[String]) -> Result<Vec<MemberStatus>, String> {
     let status =
         async |endpoint: String| client.member_status(&endpoint).await.map_err(|error| format!("{endpoint}: {error}"));
-    try_join_all(client.endpoints().into_iter().map(status)).await
+    try_join_all(urls.iter().cloned().map(status)).await
 }
 
 fn revisions(statuses: &[MemberStatus]) -> String {

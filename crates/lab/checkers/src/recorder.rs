@@ -64,6 +64,12 @@ impl StateReader {
         read(&self.shared.recorded().latest)
     }
 
+    /// Calls `read` with the latest state, and with the removed objects that count something: events and restarted pods.
+    pub fn with_past<T>(&self, read: impl FnOnce(&World, &[Subject]) -> T) -> T {
+        let recorded = self.shared.recorded();
+        read(&recorded.latest, &recorded.removed)
+    }
+
     /// Subscribes to the changes for which `filter` accepts the old or the new object. Renewals of Leases are not
     /// changes.
     pub fn subscribe(&self, filter: impl Fn(Update<'_>) -> bool + Send + 'static) -> Subscription {
@@ -93,6 +99,7 @@ pub(crate) struct Recorded {
     /// to kinds that are not recorded.
     authors: BTreeMap<u64, Author>,
     latest: World,
+    removed: Vec<Subject>,
     subscribers: Subscribers,
     /// The last revision of the journal, or `None` until its initial state has been read.
     revision: Option<u64>,
@@ -130,6 +137,11 @@ impl Recorded {
             self.authors.insert(revision, author);
         }
         if let Some(object) = found {
+            let has_count = match &object {
+                Subject::Pod(pod) => pod.status.container_statuses.iter().any(|status| status.restart_count > 0),
+                other => matches!(other, Subject::Event(_)),
+            };
+            self.removed.extend((has_count && change_type == ChangeType::Removed).then(|| object.clone()));
             let change = Change { revision, object, change_type, at };
             self.update_latest(&change);
             self.changes.insert(revision, change);
@@ -161,6 +173,7 @@ impl Recorded {
 
     /// Removes the initial state and the writes since the last call.
     pub fn take(&mut self) -> (World, impl Iterator<Item = (u64, Author, Option<Change>)>) {
+        self.removed.clear();
         let writes = std::mem::take(&mut self.authors).into_iter();
         (
             std::mem::take(&mut self.start),

@@ -52,4 +52,4 @@ pub use manifests::{Document, MANIFEST_DIRS, ManifestSource};
 pub use plan::Plan;
 pub use project::Project;
 pub use report::{Finding, Outcome, PlanResult, Report};
-pub use search::{Options, Progress, ProgressCallback, ReproduceCommand, Shard, describe, explore};
+pub use search::{Options, Progress, ProgressCallback, ReproduceCommand, describe, explore};

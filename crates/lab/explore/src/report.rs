@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use serde::{Deserialize, Serialize};
 use squall_lab::report::junit;
+use squall_lab::series::Series;
 
 /// The maximum number of items that are printed from a list.
 const MAX_LISTED: usize = 5;
@@ -32,6 +33,9 @@ pub struct Report {
     pub notes: Vec<String>,
     /// The duration in seconds.
     pub seconds: f64,
+    /// The shards in this result, if there were shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub series: Option<Series>,
 }
 
 /// A violation of one rule, for one object or request.

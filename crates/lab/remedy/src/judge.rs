@@ -52,8 +52,11 @@ pub fn mismatch(operation: Operation, real: &Finding, baseline: &Outcome) -> Opt
     }
     let cause = &baseline.finding.cause;
     let has_same_root = !is_rollout && real.root == baseline.finding.root;
-    (!has_same_root && !real.has_same_cause(&baseline.finding))
-        .then(|| format!("the simulated copy is stuck for another reason: {cause}"))
+    (!has_same_root && !real.has_same_cause(&baseline.finding)).then(|| match real.reason == baseline.finding.reason {
+        true => "the simulated copy is stuck in the same way, but on other objects, so the fix does not apply to it"
+            .to_owned(),
+        false => format!("the simulated copy is stuck for another reason: {cause}"),
+    })
 }
 
 /// Judges the trial of a proposed fix. Call this only if [`mismatch`] has returned `None` for the baseline.

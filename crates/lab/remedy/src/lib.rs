@@ -27,7 +27,7 @@ mod text;
 mod trial;
 
 pub use candidate::CommandLine;
-pub use report::Report;
+pub use report::{InjectedFault, Report};
 pub use search::{Attempt, skip_verification, verify};
 pub use simulation::trial_job;
 pub use trial::TRIAL_ARGUMENT;

@@ -33,6 +33,8 @@ pub struct Report {
     pub(crate) reason: String,
     /// What the object is waiting for, as a sentence without its subject.
     pub(crate) answer: String,
+    /// The faults that are active in a Squall cluster on this machine. Any of them may be the real cause.
+    pub faults: Vec<InjectedFault>,
     /// The root cause, followed by its consequences.
     pub(crate) chain: Vec<Link>,
     /// Further root causes that also block the object.
@@ -53,6 +55,19 @@ pub struct Report {
     pub(crate) rejected_fixes: Vec<Fix>,
     /// Suggestions that have no command. They are never verified.
     pub(crate) advice: Vec<String>,
+}
+
+/// A fault in force.
+#[derive(Debug, Serialize, JsonSchema)]
+pub struct InjectedFault {
+    /// The name of the fault.
+    pub name: String,
+    /// What was done, like `pause deployment/web`.
+    pub description: String,
+    /// The processes, links or pods that it has hit.
+    pub victims: Vec<String>,
+    /// The command that heals it.
+    pub command: String,
 }
 
 /// One step in the chain of causes.
@@ -151,6 +166,12 @@ impl Report {
             advice: diagnosis.advice.clone(),
             ..Self::default()
         }
+    }
+
+    /// Advises healing a fault, in place of any fix.
+    pub fn blame_fault(&mut self, name: &str) {
+        self.advice = vec![format!("heal the fault {name}, which has hit this pod, before you change anything")];
+        self.remedy = self.advice.first().cloned();
     }
 
     /// Adds the fixes.

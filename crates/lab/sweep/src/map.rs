@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use squall_collections::Order;
 use squall_lab::report::Summary;
 use squall_lab::runner::Backend;
-use squall_lab::series::FormatVersion;
+use squall_lab::series::{FormatVersion, MergeError, Series};
 use squall_referee::verdict::{Outcome as Verdict, Reason};
 
 use crate::cell::{Finding, Outcome};
@@ -35,10 +35,9 @@ pub struct Map {
     pub size: usize,
     /// Why not all of them have run.
     pub left_out_by: BTreeSet<String>,
-    /// The number of shards.
-    pub shard_count: u64,
-    /// The shards in this result, counted from 0.
-    pub shards: BTreeSet<u64>,
+    /// The shards in this result.
+    #[serde(flatten)]
+    pub series: Series,
     /// One grid for each arm of the scenario.
     pub updates: Vec<Grid>,
 }
@@ -117,28 +116,19 @@ impl Map {
     }
 
     /// Adds the results of another shard.
-    pub fn merge(&mut self, other: Self) -> Result<(), String> {
+    pub fn merge(&mut self, other: Self) -> Result<(), MergeError> {
         let identity = |map: &Self| {
             let steps: Vec<_> =
                 map.updates.iter().flat_map(|grid| &grid.steps).map(|step| step.position.clone()).collect();
-            (map.arguments.clone(), map.backend, map.size, map.shard_count, steps)
+            (map.arguments.clone(), map.backend, map.size, steps)
         };
         if identity(self) != identity(&other) {
-            return Err("it belongs to another sweep; give every shard the same arguments and files".to_owned());
+            return Err(MergeError::OtherInputs);
         }
-        if !self.shards.is_disjoint(&other.shards) {
-            return Err("an earlier file has the same shard".to_owned());
-        }
-        self.shards.extend(other.shards);
+        self.series.merge(&other.series)?;
         self.left_out_by.extend(other.left_out_by);
         self.updates.iter_mut().zip(other.updates).for_each(|(own, other)| own.cells.extend(other.cells));
         Ok(())
-    }
-
-    /// Returns whether the results of some shards are not included.
-    #[must_use]
-    pub fn lacks_shards(&self) -> bool {
-        (self.shards.len() as u64) < self.shard_count
     }
 
     /// Returns all cells.
@@ -172,9 +162,8 @@ impl Map {
         );
         let left_out = self.size.saturating_sub(self.cells().count());
         if left_out > 0 {
-            let shards =
-                self.lacks_shards().then(|| format!("only {} of {} shards", self.shards.len(), self.shard_count));
-            let causes: Vec<String> = shards.into_iter().chain(self.left_out_by.iter().cloned()).collect();
+            let causes: Vec<String> =
+                self.series.missing().into_iter().chain(self.left_out_by.iter().cloned()).collect();
             summary.push(format!("{left_out} of {} cells were left out, at random: {}.", self.size, causes.join(", ")));
         }
         self.summary = summary;
@@ -198,7 +187,7 @@ impl Map {
             let outcome = finding.outcome.verdict();
             let text = format!("{}: {}\n{replay}", finding.outcome.legend().1, finding.detail);
             let reasons = Vec::from_iter((outcome != Verdict::Pass).then_some(Reason { outcome, text }));
-            Summary { scenario: id.clone(), seconds: 0.0, outcome, reasons, section: String::new() }
+            Summary { scenario: id.clone(), seconds: 0.0, outcome, reasons, section: String::new(), series: None }
         };
         self.cells().map(case).collect()
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use squall_client::Client;
 use squall_cluster::{Cluster, Lifetime, MULTI_NODE, MemberName, MemberReport, ProcessState, Role};
-use squall_lab::faults::manual::{InjectedFault, active_faults, base_name};
+use squall_lab::faults::ledger::{ActiveFault, Part, active_faults};
 use squall_why::Explanation;
 
 use crate::load::Period;
@@ -22,7 +22,7 @@ pub struct Environment {
     /// Every member, which is one process of the cluster.
     pub members: Vec<MemberReport>,
     /// Every active fault.
-    pub faults: Vec<InjectedFault>,
+    pub faults: Vec<ActiveFault>,
     /// The Forbidden errors for the kinds that the user may not read. This applies only to clusters that Squall does
     /// not run.
     pub left_out: Vec<String>,
@@ -120,8 +120,18 @@ impl Environment {
 
     /// Returns the fault that was injected under a name.
     #[must_use]
-    pub fn fault(&self, name: &str) -> Option<&InjectedFault> {
-        self.faults.iter().find(|fault| base_name(&fault.name) == name)
+    pub fn fault(&self, name: &str) -> Option<&ActiveFault> {
+        self.faults.iter().find(|fault| fault.entry.name == name)
+    }
+
+    /// Returns everything that is broken, with its fault.
+    pub(crate) fn parts(&self) -> impl Iterator<Item = (&ActiveFault, &Part)> {
+        self.faults.iter().flat_map(|fault| fault.parts.iter().map(move |part| (fault, part)))
+    }
+
+    /// Returns the faults that have hit a pod itself.
+    pub(crate) fn faults_on_pod(&self, namespace: &str, name: &str) -> impl Iterator<Item = &ActiveFault> {
+        self.faults.iter().filter(move |fault| fault.hits_pod(namespace, name))
     }
 
     pub(crate) fn of_role(&self, role: Role) -> impl Iterator<Item = &MemberReport> {
@@ -133,10 +143,8 @@ impl Environment {
         let own = self.members.iter().map(|report| (report.member, report.state));
         // If one process runs all nodes, a single node is not a member. The outage of such a node appears only in the
         // list of faults.
-        let is_shared = |fault: &&InjectedFault| {
-            fault.is_process_fault() && self.members.iter().all(|report| report.member != fault.member)
-        };
-        let shared = self.faults.iter().filter(is_shared).map(|fault| (fault.member, ProcessState::Stopped));
+        let shared = self.parts().filter_map(|(_, part)| Some((part.member, part.state?)));
+        let shared = shared.filter(|(member, _)| self.members.iter().all(|report| report.member != *member));
         own.filter(|(_, state)| *state != ProcessState::Running).chain(shared)
     }
 
@@ -157,8 +165,9 @@ impl Environment {
         let member = |report: &MemberReport| {
             (report.member, report.state, report.role, report.status.as_ref().map(|status| (status.term, status.ready)))
         };
+        let fault = |it: &ActiveFault| (it.entry.name.clone(), it.entry.from, it.entry.victims.len(), it.parts.len());
         self.members.iter().map(member).eq(other.members.iter().map(member))
-            && self.faults.iter().map(|fault| &fault.name).eq(other.faults.iter().map(|fault| &fault.name))
+            && self.faults.iter().map(fault).eq(other.faults.iter().map(fault))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use squall_cluster::{MemberName, ProcessState, Role};
-use squall_lab::faults::manual::base_name;
+use squall_lab::faults::ledger::Mechanism;
 
 use crate::environment::{Environment, Load, display_name};
 use crate::load::{Backends, PERIOD, Period, RequestRecord, Trouble};
@@ -130,12 +130,12 @@ fn outages(before: &Environment, now: &Environment) -> Vec<MarkKind> {
 /// Returns an event for each fault that was injected or healed. Stopped and frozen processes are left to `outages`.
 fn faults(before: &Environment, now: &Environment) -> Vec<MarkKind> {
     let [before, now] = [before, now].map(|env| {
-        let others = env.faults.iter().rev().filter(|fault| !fault.is_process_fault());
-        let descriptions = others.map(|fault| match fault.link {
-            Some(_) => (base_name(&fault.name), fault.text.clone()),
-            None => (base_name(&fault.name), format!("{}: {}", fault.member, fault.text)),
-        });
-        descriptions.collect::<BTreeMap<_, _>>()
+        let others = env
+            .faults
+            .iter()
+            .map(|fault| &fault.entry)
+            .filter(|it| !it.is_armed() && it.mechanism != Mechanism::Signal);
+        others.map(|entry| (entry.name.as_str(), entry.text.clone())).collect::<BTreeMap<_, _>>()
     });
     let only = |one: &BTreeMap<&str, String>, other: &BTreeMap<&str, String>, kind: fn(String) -> MarkKind| {
         one.iter()

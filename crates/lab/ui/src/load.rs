@@ -134,6 +134,8 @@ pub struct Recent<'a> {
     pub failed: BTreeMap<&'a str, usize>,
     /// The number of requests that failed, or that have waited too long.
     pub lost: usize,
+    /// The successful requests of periods whose other requests may still be lost. They would make the loss look smaller.
+    pub premature: usize,
     /// For each pod whose name appeared in a response body, whether its last response succeeded.
     pub pods: BTreeMap<&'a str, bool>,
 }
@@ -144,6 +146,9 @@ impl<'a> Recent<'a> {
         let mut recent = Self::default();
         for (age, period) in periods.iter().rev().take(RECENT_PERIODS).enumerate().rev() {
             recent.lost += period.failed + if age < GRACE_PERIODS { 0 } else { period.waiting() };
+            if age < GRACE_PERIODS && period.waiting() > 0 {
+                recent.premature += period.succeeded.values().sum::<usize>();
+            }
             for (version, count) in &period.succeeded {
                 *recent.succeeded.entry(version).or_default() += count;
             }
@@ -165,7 +170,7 @@ impl<'a> Recent<'a> {
         match (self.lost, self.served()) {
             (0, _) => 0,
             (_, 0) => 100,
-            (lost, served) => (lost * 100 / (lost + served)).max(1),
+            (lost, served) => (lost * 100 / (lost + served - self.premature)).clamp(1, 99),
         }
     }
 }
@@ -235,7 +240,8 @@ mod tests {
         };
         let percent = |periods: &[Period]| Recent::of(&periods.iter().cloned().collect()).percent_lost();
         assert_eq!(percent(&[period(50, 0), period(25, 0), period(25, 0)]), 0);
-        assert_eq!(percent(&[period(25, 0), period(25, 0), period(50, 0)]), 20);
+        assert_eq!(percent(&[period(25, 0), period(25, 0), period(50, 0)]), 25);
+        assert_eq!(percent(&[period(25, 0), period(25, 0), period(25, 0)]), 50, "as in the chart");
         assert_eq!(percent(&[period(49, 1), period(50, 0), period(50, 0)]), 1, "a single failure is visible");
         assert_eq!(percent(&[period(1, 49), period(0, 50), period(0, 50)]), 99, "a single success is visible");
         assert_eq!(percent(&[period(0, 50)]), 100);

@@ -3,6 +3,7 @@
 //! The status is based on the pods' states first. An explanation from [`stalled`](crate::stalled) is used only
 //! while the workload stays unchanged.
 
+use squall_lab::faults::ledger::ActiveFault;
 use squall_why::{Explanation, Reason};
 
 use crate::abbreviation::short_version;
@@ -74,6 +75,15 @@ impl<'a> StatusLine<'a> {
             }
             _ => text,
         };
+        let has_hit = |fault: &&ActiveFault| {
+            app.pods.iter().any(|pod| fault.hits_pod(&pod.namespace, &pod.name) || fault.hits_node(&pod.node))
+        };
+        if let Some(fault) = env.faults.iter().find(has_hit).map(|fault| &fault.entry.name) {
+            let state = hidden_problem(app, env, requests, language).unwrap_or_else(|| progress(app, language).1);
+            let text = localize!(language, "hit by the fault {fault}: {state}", "장애 {fault}의 영향: {state}");
+            // The explanation would blame the workload.
+            return Self { severity: Severity::Bad, text, explanation: None };
+        }
         let Some(harm) = hidden_problem(app, env, requests, language) else {
             return Self { severity, text, explanation };
         };

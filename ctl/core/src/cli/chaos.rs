@@ -9,6 +9,7 @@ use clap::{Args, Subcommand};
 use squall_cluster::TimingProfile;
 use squall_lab::help::{examples, examples_below};
 use squall_lab::runner::Backend;
+pub use squall_lab::series::Shard;
 
 use super::lab::StatusOutput;
 use super::scope::DIR;
@@ -272,6 +273,9 @@ pub struct ChaosRunArgs {
     /// Do not search for the faults that cause the failure of a simulation
     #[arg(long)]
     pub no_shrink: bool,
+    /// Let the members apply link faults themselves, as in a cluster from "cluster up"
+    #[arg(long)]
+    pub no_link_proxy: bool,
     #[command(flatten)]
     pub outputs: ReportArgs,
     /// Disable one safety mechanism, to verify that the checks then fail
@@ -316,29 +320,6 @@ pub struct MergeArgs {
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
-}
-
-/// One shard of a series of runs.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Shard {
-    /// The shard index, counted from 0 or from 1.
-    pub number: u64,
-    /// The total number of shards.
-    pub total: u64,
-}
-
-impl FromStr for Shard {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let parse = || {
-            let (number, total) = text.split_once('/')?;
-            Some(Self { number: number.parse().ok()?, total: total.parse().ok()? })
-        };
-        parse().filter(|shard| shard.total > 0 && shard.number <= shard.total).ok_or_else(|| {
-            format!("invalid shard {text:?}: expected INDEX/TOTAL, like 1/4 (numbered 0/4 to 3/4, or 1/4 to 4/4)")
-        })
-    }
 }
 
 /// A range of seeds that includes both ends.

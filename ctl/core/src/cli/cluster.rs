@@ -23,20 +23,30 @@ pub enum ClusterCommand {
     /// Show the state of every member (process) of the cluster
     Status(StatusArgs),
     /// Check that all apiservers have the same state
-    #[command(after_help = "Exits with 0 if the states match, or 1 if they differ or an apiserver does not respond.")]
+    #[command(
+        after_help = "Exits with 0 if the states match at the current revision, or 1 if they differ, or an apiserver lags or does not respond."
+    )]
     Check,
     /// Show the metrics of an apiserver in Prometheus format
     #[command(after_help = examples(&["cluster metrics apiserver-0 | grep fsync"]))]
     Metrics(LogsArgs),
-    /// Kill members (SIGKILL)
+    /// Send requests to a Service, and count the responses of each version
+    #[command(after_help = examples(&["cluster request kubia", "cluster request web --port metrics --count 10"]))]
+    Request(RequestArgs),
+    /// Kill members (alias of "fault kill")
+    #[command(hide = true)]
     Kill(MemberArgs),
-    /// Stop members gracefully (SIGTERM)
+    /// Stop members gracefully (alias of "fault terminate")
+    #[command(hide = true)]
     Stop(MemberArgs),
-    /// Freeze members (SIGSTOP)
+    /// Freeze members (alias of "fault pause")
+    #[command(hide = true)]
     Pause(MemberArgs),
-    /// Resume frozen members (SIGCONT)
+    /// Resume frozen members (alias of "fault heal")
+    #[command(hide = true)]
     Resume(MemberArgs),
-    /// Restart members, stopping them first if they are running
+    /// Restart members (alias of "fault restart", and of "fault heal" for stopped ones)
+    #[command(hide = true)]
     Restart(MemberArgs),
     /// Start another node, or another apiserver in the Raft group
     #[command(after_help = examples(&["cluster add node", "cluster add apiserver"]))]
@@ -204,6 +214,18 @@ pub struct MemberArgs {
     /// raft-leader or pod/web-0.
     #[arg(required = true)]
     pub members: Vec<String>,
+}
+
+#[derive(Debug, Args)]
+pub struct RequestArgs {
+    /// Name of the Service
+    pub service: String,
+    /// Name or number of its port [default: the first]
+    #[arg(long)]
+    pub port: Option<String>,
+    /// Number of requests, each on a new connection
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..=10_000))]
+    pub count: u32,
 }
 
 #[derive(Debug, Args)]

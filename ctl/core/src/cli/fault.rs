@@ -3,11 +3,17 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::{ArgMatches, Args, Command, FromArgMatches, Subcommand};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
 use squall_lab::faults::{Fault, FullDisk, SlowDisk, Victim};
 use squall_lab::help::{examples, examples_below};
+use squall_lab::scenario::{Condition, Trigger};
+use squall_lab::tap::Position;
 
 use super::lab::StatusOutput;
+
+/// The faults that take several victims.
+const SIGNALS: [&str; 4] = ["kill", "terminate", "pause", "restart"];
+const MORE_VICTIMS: &str = "more";
 
 #[derive(Debug, Subcommand)]
 pub enum FaultCommand {
@@ -22,27 +28,30 @@ pub enum FaultCommand {
         &["fault apply -f pod-kill.yaml", "fault apply -f partition.yaml --dry-run"],
     ))]
     Apply(ExperimentArgs),
-    /// Keep a fault on the right pods until it is healed; the other commands start this one in the background
+    /// Keep faults until they are healed; the other commands start this one in the background
     #[command(hide = true)]
     Follow {
-        /// The fault, in JSON
-        fault: String,
+        /// The faults, in JSON
+        #[arg(value_name = "FAULT", required = true)]
+        faults: Vec<String>,
         #[command(flatten)]
         flags: FaultFlags,
     },
-    /// List the active faults and their effects so far
+    /// List the armed and active faults, and their effects so far
     List(FaultListArgs),
     /// Heal (end) one fault or all faults
     ///
-    /// Restores network links, disks, clocks, watches and pods. Also restarts stopped members and resumes frozen members.
+    /// Restores network links, disks, clocks, watches and pods. Also restarts stopped members, resumes frozen members
+    /// and disarms faults that have not started. Fails unless the effect is over and the members serve.
+    #[command(group = clap::ArgGroup::new("which").args(["name", "all"]).required(true))]
     #[command(after_help = examples(&["fault heal cut-1", "fault heal apiserver-0", "fault heal --all"]))]
     Heal(HealArgs),
 }
 
-/// A fault with the flags that every fault accepts.
+/// One fault for each victim, with the flags that every fault accepts.
 #[derive(Debug)]
 pub struct InjectArgs {
-    pub fault: Fault,
+    pub faults: Vec<Fault>,
     pub flags: FaultFlags,
 }
 
@@ -52,7 +61,9 @@ impl Subcommand for InjectArgs {
         let with_flags = faults.get_subcommands().map(|fault| {
             // Adding the shared flags overwrites the fault's description, so restore it.
             let about = fault.get_about().cloned().unwrap_or_default();
-            FaultFlags::augment_args(fault.clone()).about(about).long_about(None)
+            let more = Arg::new(MORE_VICTIMS).num_args(1..).value_name("MORE").help("Further victims");
+            let more = SIGNALS.contains(&fault.get_name()).then_some(more);
+            FaultFlags::augment_args(fault.clone().args(more)).about(about).long_about(None)
         });
         command.subcommands(with_flags.collect::<Vec<_>>())
     }
@@ -69,9 +80,14 @@ impl Subcommand for InjectArgs {
 impl FromArgMatches for InjectArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let fault = Fault::from_arg_matches(matches)?;
-        let (_, fault_matches) =
+        let (name, fault_matches) =
             matches.subcommand().ok_or(clap::Error::new(clap::error::ErrorKind::MissingSubcommand))?;
-        Ok(Self { fault, flags: FaultFlags::from_arg_matches(fault_matches)? })
+        let mut faults = vec![fault];
+        for victim in fault_matches.try_get_many::<String>(MORE_VICTIMS).into_iter().flatten().flatten() {
+            let invalid = |error| clap::Error::raw(clap::error::ErrorKind::InvalidValue, format!("{error}\n"));
+            faults.push(serde_json::from_value(serde_json::json!({ name: victim })).map_err(invalid)?);
+        }
+        Ok(Self { faults, flags: FaultFlags::from_arg_matches(fault_matches)? })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -81,14 +97,38 @@ impl FromArgMatches for InjectArgs {
 }
 
 /// Flags that every fault accepts.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct FaultFlags {
     /// Name of the fault, for use with "fault heal" [default: generated]
     #[arg(long)]
     pub name: Option<String>,
-    /// Wait this long, and then heal the fault
+    /// Heal the fault after this time; unless the fault is armed, the command waits
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Option<Duration>,
+    /// Arm the fault to start after this time, which counts from --when if that is given
+    #[arg(long, value_name = "DURATION", value_parser = squall_api::duration::parse)]
+    pub after: Option<Duration>,
+    /// Arm the fault to start when a condition of a scenario holds, like 'pods: {image: web:v2, ready: 1}'
+    #[arg(long, value_name = "CONDITION", value_parser = Condition::parse_trigger)]
+    pub when: Option<Condition>,
+    /// Arm the fault to start at a write, like 'POST pods #2'
+    #[arg(long, value_name = "WRITE", conflicts_with_all = ["after", "when"])]
+    pub at: Option<Position>,
+}
+
+impl FaultFlags {
+    /// Returns the trigger of an armed fault, and its description.
+    pub fn trigger(&self) -> Option<(Trigger, String)> {
+        let format = squall_api::duration::format;
+        Some(match (self.at.clone(), self.when.clone(), self.after) {
+            (Some(write), ..) => (Trigger::At(write.clone()), format!("at the write {write}")),
+            (None, Some(it), None) => (Trigger::When(it.clone(), Duration::ZERO), format!("when this holds: {it}")),
+            (None, Some(it), Some(delay)) => {
+                (Trigger::When(it.clone(), delay), format!("{} after this holds: {it}", format(delay)))
+            }
+            (None, None, delay) => (Trigger::After(delay?), format!("after {}", format(delay?))),
+        })
+    }
 }
 
 #[derive(Debug, Args)]
@@ -109,7 +149,7 @@ impl From<DiskArgs> for InjectArgs {
             Some(sync) => Fault::SlowDisk(SlowDisk::new(args.of, sync)),
             None => Fault::FullDisk(FullDisk::new(args.of)),
         };
-        Self { fault, flags: args.flags }
+        Self { faults: vec![fault], flags: args.flags }
     }
 }
 
@@ -123,10 +163,9 @@ pub struct FaultListArgs {
 #[derive(Debug, Args)]
 pub struct HealArgs {
     /// Name of the fault, or name of a stopped or frozen member, like apiserver-0
-    #[arg(required_unless_present = "all")]
     pub name: Option<String>,
     /// Heal all faults
-    #[arg(long, conflicts_with = "name")]
+    #[arg(long)]
     pub all: bool,
 }
 

@@ -111,7 +111,9 @@ fn template(command: &Command) -> String {
     let literal = styles.get_literal();
     let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{{about-with-newline}}\n{header}Getting started:{header:#}\n");
-    for (line, about) in GETTING_STARTED {
+    for (line, about) in GETTING_STARTED.into_iter().filter(|(line, _)| has_tools() || !line.starts_with("test")) {
+        // Only the full build reads other clusters.
+        let about = if has_tools() { about } else { about.trim_end_matches(", on any cluster") };
         writeln!(text, "  {literal}{} {line:18}{literal:#}  {about}", own_name()).unwrap_or_default();
     }
     text.push_str("\n{usage-heading} {usage}\n\n");

@@ -46,7 +46,7 @@ pub use chaos::{
 };
 pub use cluster::{
     AddArgs, CertificatesArgs, ClusterCommand, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole,
-    PlanArgs, RemoveArgs, StatusArgs, TopologyArgs, UpArgs,
+    PlanArgs, RemoveArgs, RequestArgs, StatusArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,

@@ -93,7 +93,7 @@ mod tests {
             ("squall fault api --user a --answer 409 --namespace shop --in bank", "a gets 409 (bank)"),
         ] {
             let Command::Fault(FaultCommand::Inject(args)) = parse(line).unwrap().command else { panic!("{line}") };
-            assert_eq!(args.fault.to_string(), expected);
+            assert_eq!(args.faults[0].to_string(), expected);
         }
     }
 

@@ -37,6 +37,7 @@ const SCOPES: [(Scope, &[&str]); 5] = [
             "cluster check",
             "cluster logs",
             "cluster metrics",
+            "cluster request",
             "cluster resume",
             "cluster status",
             "cluster up",
@@ -72,7 +73,19 @@ const SCOPES: [(Scope, &[&str]); 5] = [
 
 /// Whether `--namespace` has an effect. Without an entry, it has one in the scope [`Scope::Api`].
 const NAMESPACES: [(bool, &[&str]); 2] = [
-    (true, &["chaos sweep", "cluster kill", "cluster pause", "cluster stop", "config set-context", "explore", "fault"]),
+    (
+        true,
+        &[
+            "chaos sweep",
+            "cluster kill",
+            "cluster pause",
+            "cluster request",
+            "cluster stop",
+            "config set-context",
+            "explore",
+            "fault",
+        ],
+    ),
     (
         false,
         &[
@@ -85,14 +98,8 @@ const NAMESPACES: [(bool, &[&str]); 2] = [
             "create priorityclass",
             "drain",
             "explain",
-            "fault api",
-            "fault clock",
-            "fault full-disk",
             "fault heal",
-            "fault hold",
             "fault list",
-            "fault slow-disk",
-            "fault tear",
             "grpc",
             "snapshot",
             "taint",

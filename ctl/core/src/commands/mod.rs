@@ -47,8 +47,11 @@ use std::path::Path;
 
 use squall_cluster::own_name;
 use squall_lab::runner::Backend;
+use squall_platform::is_simulated;
 
-use crate::cli::{self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, ToolArgs, not_in_this_build};
+use crate::cli::{
+    self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, Scope, ToolArgs, not_in_this_build,
+};
 use crate::cluster_selection::{local_cluster, select};
 use crate::context::Context;
 use crate::extension::Extension;
@@ -61,9 +64,19 @@ pub async fn run(mut cli: Cli) -> Result<(), Failure> {
         require_linux(name)?;
     }
     select(&mut cli)?.iter().for_each(|note| line_error(note));
-    let global = &cli.global;
+    let Cli { command, global } = cli;
+    if global.scope != Scope::Api || is_simulated() || matches!(command, Command::Ui(_) | Command::Watch(_)) {
+        return Box::pin(dispatch(command, &global)).await;
+    }
+    tokio::select! {
+        result = Box::pin(dispatch(command, &global)) => result,
+        never = Box::pin(fault::notice::warn_while_cut_off(&global)) => match never {},
+    }
+}
+
+async fn dispatch(command: Command, global: &Global) -> Result<(), Failure> {
     let namespace = global.namespace.as_deref();
-    match cli.command {
+    match command {
         Command::Bench(args) => tool("bench", global, args).await,
         Command::Chaos(command) => chaos::run(global, command).await,
         Command::Fault(command) => fault::run(command, &local_cluster(global)?.dir, namespace).await,

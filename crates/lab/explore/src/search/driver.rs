@@ -3,6 +3,7 @@
 use futures_util::future::{self, LocalBoxFuture};
 use futures_util::stream::{self, StreamExt};
 use squall_platform::time::Instant;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use super::attempts::attempt;
 use super::confirmation::confirm;
@@ -85,7 +86,9 @@ async fn search(project: &Project, options: &Options, on_progress: ProgressCallb
 
 fn select_plans(baseline: &Baseline, options: &Options) -> Vec<Plan> {
     let plans = if options.plans.is_empty() { &baseline.plans } else { &options.plans };
-    let in_shard = plans.iter().filter(|plan| options.shard.is_none_or(|shard| shard.contains(plan)));
+    // The shard of a plan must not depend on the other plans, which may differ between machines.
+    let hash = |plan: &Plan| BuildHasherDefault::<DefaultHasher>::default().hash_one(plan.to_string());
+    let in_shard = plans.iter().filter(|plan| options.shard.is_none_or(|it| it.contains(hash(plan) % it.total + 1)));
     let in_shard: Vec<Plan> = in_shard.cloned().collect();
     let ordered = if options.plans.is_empty() { order::by_priority(&in_shard) } else { in_shard };
     ordered.into_iter().flat_map(|plan| std::iter::repeat_n(plan, options.repeats)).collect()

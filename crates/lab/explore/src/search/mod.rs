@@ -11,11 +11,9 @@ mod driver;
 mod failure;
 mod findings;
 mod options;
-mod shard;
 mod startup;
 mod template;
 
 pub use driver::explore;
 pub use options::{Options, Progress, ProgressCallback, ReproduceCommand};
-pub use shard::Shard;
 pub use template::describe;

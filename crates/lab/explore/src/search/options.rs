@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::shard::Shard;
 use crate::plan::Plan;
 use crate::report::PlanResult;
+use squall_lab::series::Shard;
 
 /// Called when an exploration makes progress.
 pub type ProgressCallback = fn(Progress<'_>);

@@ -23,6 +23,8 @@ pub struct FaultContext<'a> {
     pub slot: usize,
     /// The namespace in which a fault looks for pods.
     pub namespace: &'a str,
+    /// The victims that have been resolved beforehand.
+    pub resolved: &'a [(Victim, Vec<MemberName>)],
 }
 
 fn with_role(members: &[MemberName], role: Role) -> Vec<MemberName> {
@@ -46,6 +48,9 @@ fn busiest<'a>(nodes: impl Iterator<Item = &'a str>) -> Option<usize> {
 impl FaultContext<'_> {
     /// Returns the members that `victim` currently resolves to.
     pub async fn members(&self, victim: &Victim) -> anyhow::Result<Vec<MemberName>> {
+        if let Some((_, members)) = self.resolved.iter().find(|(known, _)| known == victim) {
+            return Ok(members.clone());
+        }
         let all = self.cluster.lock().await.members();
         let found = match victim {
             Victim::Member(member) => vec![*member],
@@ -113,6 +118,8 @@ impl FaultContext<'_> {
         Ok(match link_end {
             LinkEnd::Any => vec![None],
             LinkEnd::Pods(pods) => bail!("{pods} has no link to a member"),
+            // Without a link proxy, the apiservers cannot tell clients apart.
+            LinkEnd::Client if !self.cluster.lock().await.options().links => vec![Some(End::Client(0))],
             LinkEnd::Client => {
                 std::iter::once(self.slot).chain(self.commands.slots()).map(|slot| Some(End::Client(slot))).collect()
             }

@@ -53,6 +53,8 @@ pub struct Injections {
     pub may_exit: bool,
     /// How the fault affects requests to Services.
     pub harm: Harm,
+    /// Whether the fault is on links that clients depend on.
+    pub affects_clients: bool,
 }
 
 impl Injections {
@@ -91,7 +93,8 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
         Payload::Process(_) | Payload::Pods(_) => Harm::ControlPlane,
     };
     let may_exit = *survival == Survival::MayExit;
-    let mut injections = Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm };
+    let mut injections =
+        Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm, affects_clients: false };
     // A node resolves to its kubelet and its container runtime. Skip the runtime, which has no watches or clock to
     // disrupt.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {

@@ -1,7 +1,7 @@
 //! Injects network faults into links. A link is the path between two members, or between a client and an apiserver.
 //! These peers are called its ends.
 
-use squall_cluster::{Cluster, End, Role};
+use squall_cluster::{Cluster, End, MemberName, Role};
 use squall_platform::time::Instant;
 use squall_server::faults::{Fault, LinkFault, What};
 
@@ -26,6 +26,15 @@ fn pairs(senders: &[Option<End>], receivers: &[Option<End>]) -> Vec<(Option<End>
     all.filter(|(from, to)| from.is_none() || from != to).collect()
 }
 
+/// Returns whether these links include one that names a client, or those from any peer to each apiserver.
+fn affects_clients(links: &[(Option<End>, Option<End>)], members: &[MemberName]) -> bool {
+    let ends = || links.iter().flat_map(|(from, to)| [(*from, *to), (*to, *from)]);
+    let mut apiservers = members.iter().filter(|member| member.role == Role::Apiserver);
+    let is_at = |end: Option<End>, apiserver: &MemberName| end.is_none_or(|end| end == End::Member(*apiserver));
+    ends().any(|(one, other)| matches!(one, Some(End::Client(_))) && apiservers.clone().any(|it| is_at(other, it)))
+        || apiservers.all(|apiserver| ends().any(|(one, other)| one.is_none() && is_at(other, apiserver)))
+}
+
 /// Injects the fault on all links between the members that `from` and `to` currently resolve to.
 pub async fn inject(
     from: &LinkEnd,
@@ -45,6 +54,7 @@ pub async fn inject(
         all: Vec::new(),
         unit: None,
         may_exit: false,
+        affects_clients: affects_clients(&links, &members),
     };
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());

@@ -12,7 +12,7 @@
 //! - `victim` defines the names of targets, such as `raft-leader`. `context` resolves those names when the fault is
 //!   injected.
 //! - `commands` tracks the commands.
-//! - [`manual`] handles faults that a user injects into a running cluster, and [`manual_log`] records them.
+//! - [`ledger`] injects, lists and heals the faults of a cluster that a user breaks by hand.
 //! - [`chaos_mesh`] translates Chaos Mesh's experiments.
 
 pub mod chaos_mesh;
@@ -21,9 +21,8 @@ mod context;
 mod harm;
 mod in_process;
 mod kind;
+pub mod ledger;
 mod links;
-pub mod manual;
-pub mod manual_log;
 mod on_pods;
 mod pod_delivery;
 mod pods;
@@ -68,6 +67,7 @@ pub use kind::{Effect, FaultKind, Track};
 pub use lose_response::LoseResponse;
 pub use pause::Pause;
 pub use pods::Pods;
+pub use restart::Restart;
 pub use slow_disk::SlowDisk;
 pub use terminate::Terminate;
 pub use victim::{LinkEnd, Target, Victim};
@@ -224,6 +224,20 @@ impl Fault {
             | Injector::InProcess { .. }
             | Injector::Response(_)
             | Injector::Pods(..) => None,
+        }
+    }
+
+    /// Returns the members that the fault names.
+    #[must_use]
+    pub fn victims(&self) -> Vec<&Victim> {
+        match self.injector() {
+            Injector::Process(_, victim) => vec![victim],
+            Injector::InProcess(fault) => vec![fault.victim],
+            Injector::Link { from, to, .. } => [from, to]
+                .into_iter()
+                .filter_map(|end| if let LinkEnd::Victim(it) = end { Some(it) } else { None })
+                .collect(),
+            Injector::Command(..) | Injector::Api(_) | Injector::Response(_) | Injector::Pods(..) => Vec::new(),
         }
     }
 

@@ -151,6 +151,12 @@ impl SignalFault {
         self.members.iter().map(MemberName::to_string).collect()
     }
 
+    /// Fails if a member could not be signalled.
+    pub fn check(&self) -> anyhow::Result<()> {
+        ensure!(self.error_texts.is_empty(), "{}", self.error_texts.join("; "));
+        Ok(())
+    }
+
     /// Heals the members.
     pub async fn heal(mut self, context: &FaultContext<'_>) -> Receipt {
         let mut cluster = context.cluster.lock().await;

@@ -342,7 +342,9 @@ impl FromStr for LinkEnd {
             other => match other.strip_prefix("command ") {
                 Some(name) => Ok(Self::Command(name.to_owned())),
                 None if Pods::is_meant_by(other) => other.parse().map(Box::new).map(Self::Pods),
-                None => parse_link_member(other).map(Self::Victim),
+                None => parse_link_member(other)
+                    .map(Self::Victim)
+                    .map_err(|error| format!("{error}; or client, any or pods")),
             },
         }
     }

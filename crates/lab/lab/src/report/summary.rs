@@ -6,6 +6,7 @@ use squall_referee::verdict::{Outcome, Reason};
 
 use super::html;
 use crate::runner::Record;
+use crate::series::Series;
 
 /// The result of one run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub struct Summary {
     /// The run's section of the HTML report.
     #[serde(default)]
     pub section: String,
+    /// The shard that made the run, if there were shards.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub series: Option<Series>,
 }
 
 impl Summary {
@@ -34,6 +38,7 @@ impl Summary {
             outcome: record.verdict.outcome,
             reasons: record.verdict.reasons.clone(),
             section: html::section(record),
+            series: None,
         }
     }
 
@@ -42,6 +47,13 @@ impl Summary {
     pub fn incomplete(error: String) -> Self {
         let outcome = Outcome::Inconclusive;
         let reasons = vec![Reason { outcome, text: error }];
-        Self { scenario: "(could not run)".to_owned(), seconds: 0.0, outcome, reasons, section: String::new() }
+        Self {
+            scenario: "(could not run)".to_owned(),
+            seconds: 0.0,
+            outcome,
+            reasons,
+            section: String::new(),
+            series: None,
+        }
     }
 }

@@ -97,7 +97,14 @@ impl ArmState {
     pub fn fault_context(&self) -> FaultContext<'_> {
         let cluster = &self.runner.cluster;
         let client = &self.runner.client;
-        FaultContext { cluster, client, commands: &self.commands, slot: self.slot, namespace: &self.namespace }
+        FaultContext {
+            cluster,
+            client,
+            commands: &self.commands,
+            slot: self.slot,
+            namespace: &self.namespace,
+            resolved: &[],
+        }
     }
 
     /// Records that a fault has ended.
@@ -139,9 +146,10 @@ impl ArmState {
         }
         let objects =
             object_log.as_ref().filter(|object_log| object_log.revision > 0).map(|object_log| &object_log.state);
-        self.runner.state_reader.with_state(|world| {
+        self.runner.state_reader.with_past(|world, removed| {
             let observation = Observation {
                 world,
+                removed,
                 objects,
                 namespace,
                 commands,

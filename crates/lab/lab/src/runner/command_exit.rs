@@ -28,7 +28,8 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
     if is_expected {
         return Ok(());
     }
-    let last = process.last_line();
+    // A usage error ends with a hint.
+    let last = process.error_line().filter(|_| code == 2).unwrap_or_else(|| process.last_line());
     let text = format!("{line} exited with {code}: {last}");
     if expected == Exit::Any {
         return Err(ToleratedFailure(text).into());

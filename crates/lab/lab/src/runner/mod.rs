@@ -71,4 +71,5 @@ pub use run::run;
 pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
 pub use view::{VersionPods, View};
+pub(crate) use writes::stop_at;
 pub use writes::{Write, Writer};

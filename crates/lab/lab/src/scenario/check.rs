@@ -5,12 +5,15 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
+use squall_cluster::{MemberName, Role};
+
 use super::ClusterConfig;
 use super::condition::Condition;
 use super::fault_step::{FaultStep, Trigger};
 use super::node_steps::Drain;
 use super::request_limits::RequestLimits;
 use super::step::Step;
+use crate::faults::Victim;
 
 /// Validates steps in order, and tracks the names that they define.
 pub struct StepValidator {
@@ -18,8 +21,16 @@ pub struct StepValidator {
     faults: BTreeSet<String>,
     has_load: bool,
     nodes: usize,
-    has_links: bool,
+    cluster: ClusterConfig,
     has_checkers: bool,
+}
+
+impl Condition {
+    /// Parses the condition of a fault that is injected by hand, where no arm sends requests or runs commands.
+    pub fn parse_trigger(text: &str) -> Result<Self, String> {
+        let condition = squall_api::manifest::typed(text).map_err(|error| error.in_file("condition"))?;
+        StepValidator::new(&ClusterConfig::default()).check_condition(&condition).map(|()| condition)
+    }
 }
 
 impl StepValidator {
@@ -27,9 +38,8 @@ impl StepValidator {
     pub fn new(cluster: &ClusterConfig) -> Self {
         let commands = BTreeSet::new();
         let faults = BTreeSet::new();
-        let has_links = cluster.links;
         let has_checkers = cluster.checkers > 0;
-        Self { commands, faults, has_load: false, nodes: cluster.nodes, has_links, has_checkers }
+        Self { commands, faults, has_load: false, nodes: cluster.nodes, cluster: cluster.clone(), has_checkers }
     }
 
     /// Validates a step and records the names that it defines. An unnamed fault gets a numbered name.
@@ -72,15 +82,31 @@ impl StepValidator {
         if let Some(command) = step.fault.command() {
             self.check_command(command)?;
         }
-        if step.fault.needs_links() && !self.has_links {
-            return Err("this scenario has no links to break: `cluster.links` is false".to_owned());
-        }
+        step.fault.victims().into_iter().try_for_each(|victim| self.check_victim(victim))?;
         if step.name.is_empty() {
             step.name = format!("fault-{}", self.faults.len() + 1);
         }
         match self.faults.insert(step.name.clone()) {
             true => Ok(()),
             false => Err(format!("duplicate fault name {:?}", step.name)),
+        }
+    }
+
+    fn check_victim(&self, victim: &Victim) -> Result<(), String> {
+        let (index, count, kind) = match victim {
+            Victim::Member(MemberName { role: Role::Apiserver, index }) => {
+                (*index, self.cluster.apiservers, "apiservers")
+            }
+            Victim::Member(MemberName { role: Role::ControllerManager, index }) => {
+                (*index, self.cluster.controller_managers, "controller-managers")
+            }
+            // Another arm may add nodes.
+            _ => return Ok(()),
+        };
+        if index < count {
+            Ok(())
+        } else {
+            Err(format!("this cluster has no {victim}: it has {count} {kind}, numbered from 0"))
         }
     }
 
@@ -117,6 +143,7 @@ impl StepValidator {
             Condition::Served { .. } | Condition::FailedRequests(_) | Condition::Requests(_) if !self.has_load => {
                 Err("this arm sends no requests: it has no `load` step before this one".to_owned())
             }
+            Condition::Objects(objects) => objects.check_fields(),
             Condition::Acknowledged(_) if !self.has_checkers => {
                 Err("this scenario has no checkers: set `cluster.checkers`".to_owned())
             }
@@ -136,7 +163,6 @@ impl StepValidator {
             | Condition::Job(_)
             | Condition::Jobs(_)
             | Condition::Claim(_)
-            | Condition::Objects(_)
             | Condition::NewReplicaSet { .. }
             | Condition::OldReplicaSets { .. }
             | Condition::Controller { .. }

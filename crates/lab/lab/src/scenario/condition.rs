@@ -90,7 +90,7 @@ pub enum Condition {
         /// The number of terminating endpoints.
         terminating: Option<Count>,
     },
-    /// The total number of container restarts matches the given count.
+    /// The total number of container restarts matches the given count. Pods that are gone still count.
     Restarts {
         /// Counts only pods with these labels.
         #[serde(default)]
@@ -192,8 +192,7 @@ impl Condition {
             Self::Gone { image } => observed.image_is_gone(image),
             Self::Endpoints { service, ready, terminating } => observed.endpoints_hold(service, *ready, *terminating),
             Self::Restarts { labels, count } => {
-                let statuses = observed.pods(labels).flat_map(|pod| &pod.status.container_statuses);
-                let number = statuses.map(|status| i64::from(status.restart_count)).sum();
+                let number = observed.restarts(labels);
                 require(count.holds(number), || format!("found {number} restarts"))
             }
             Self::Events { reason, object, count } => {

@@ -6,11 +6,14 @@ use std::fmt::{self, Display};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use squall_api::Kind;
 use squall_api::cel::{Failure, Program, Value, Variable};
+use squall_api::schema::Message;
 
 use super::count::Count;
+use super::field_names::{check_against_message, check_against_schema};
 use super::observation::{Observation, require};
-use crate::objects::Change;
+use crate::objects::{Change, State};
 
 /// The cost limit of one evaluation. It equals the Kubernetes limit for all validation rules of one object together.
 const COST_LIMIT: u64 = 10_000_000;
@@ -95,13 +98,41 @@ const fn at_least_one() -> Count {
 }
 
 impl ObjectsCondition {
+    /// Fails if the kind is built in, and lacks a field of the expression.
+    pub(super) fn check_fields(&self) -> Result<(), String> {
+        let message = self.built_in_kind().and_then(|kind| Message::find(kind.info().message));
+        message.zip(self.test.as_ref()).map_or(Ok(()), |(message, test)| check_against_message(&test.text, message))
+    }
+
+    fn built_in_kind(&self) -> Option<Kind> {
+        Kind::from_user_name(&self.kind.to_lowercase())
+            .filter(|kind| !kind.is_custom() && self.names(kind.info().kind, kind.info().plural))
+    }
+
+    fn names(&self, kind: &str, plural: &str) -> bool {
+        self.kind.eq_ignore_ascii_case(kind) || self.kind == plural
+    }
+
+    /// Fails if no object could ever match, because the kind or one of its fields does not exist.
+    fn check_custom_kind(&self, state: &State) -> Result<(), String> {
+        let definitions = state.values().filter(|change| change.kind.info().kind == "CustomResourceDefinition");
+        let is_named = |names: &serde_json::Value| {
+            self.names(names["kind"].as_str().unwrap_or_default(), names["plural"].as_str().unwrap_or_default())
+        };
+        let mut specs = definitions.map(|change| &change.object["spec"]).filter(|spec| is_named(&spec["names"]));
+        let spec = specs.next().ok_or_else(|| format!("the cluster has no kind {}", self.kind))?;
+        let stored = spec["versions"].as_array().into_iter().flatten().find(|version| version["storage"] == true);
+        let schema = stored.map(|version| &version["schema"]["openAPIV3Schema"]);
+        schema.zip(self.test.as_ref()).map_or(Ok(()), |(schema, test)| check_against_schema(&test.text, schema))
+    }
+
     /// Checks the condition. The error describes the actual state.
     pub(super) fn holds(&self, observed: &Observation<'_>) -> Result<(), String> {
         let state = observed.objects.ok_or("the objects have not been read yet")?;
         let is_selected = |change: &&Change| {
             let info = change.kind.info();
             let labels = &change.object["metadata"]["labels"];
-            (self.kind.eq_ignore_ascii_case(info.kind) || self.kind == info.plural)
+            self.names(info.kind, info.plural)
                 && ["", observed.namespace].contains(&change.meta("namespace"))
                 && self.name.as_ref().is_none_or(|name| name == change.meta("name"))
                 && self.labels.iter().all(|(key, value)| labels[key].as_str() == Some(value))
@@ -111,6 +142,15 @@ impl ObjectsCondition {
             |change: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*change.object)));
         let results: Vec<Result<bool, String>> = state.values().filter(is_selected).map(test).collect();
         let number = results.iter().filter(|result| **result == Ok(true)).count();
+        if number == 0 && self.count.holds(0) && self.built_in_kind().is_none() {
+            self.check_custom_kind(state)?;
+            if let Some(Err(problem)) = results.first().filter(|_| results.iter().all(Result::is_err)) {
+                return Err(format!(
+                    "the expression fails for every {}: {problem}; test optional fields with has()",
+                    self.kind
+                ));
+            }
+        }
         require(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
             let problem = results.iter().find_map(|result| result.as_ref().err());
             let problem = problem.map(|problem| format!(" ({problem})")).unwrap_or_default();

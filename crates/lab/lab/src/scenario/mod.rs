@@ -23,6 +23,7 @@ mod count;
 mod duration_text;
 mod expression;
 mod fault_step;
+mod field_names;
 mod form;
 mod inputs;
 mod load;
@@ -48,6 +49,7 @@ use serde_json::{Value, json};
 use squall_checkers::clients::ReadClients;
 use squall_referee::evidence::Floor;
 
+use crate::faults::Fault;
 pub use argo_rollout::{ArgoRolloutCondition, ArgoState};
 pub use condition::Condition;
 pub use count::Count;
@@ -116,7 +118,7 @@ pub struct ClusterConfig {
     pub controller_managers: usize,
     /// The number of nodes.
     pub nodes: usize,
-    /// Whether cluster processes communicate through a proxy, so that faults can cut or slow their network links.
+    /// Whether cluster processes communicate through a proxy. Without it, link faults need real processes.
     pub links: bool,
     /// Whether Services try another pod when a connection is refused. Kubernetes does not.
     pub retry_backends: bool,
@@ -228,7 +230,28 @@ impl Scenario {
     /// Returns why the scenario needs separate processes, or `None` if it can be simulated.
     #[must_use]
     pub fn needs_processes(&self) -> Option<String> {
-        real_programs::find(self)
+        let lacks_proxy = !self.cluster.links && self.faults().any(|(_, step)| step.fault.needs_links());
+        real_programs::find(self).or_else(|| lacks_proxy.then(|| "it breaks links without the link proxy".to_owned()))
+    }
+
+    /// Returns the scenario for a cluster without the link proxy, in which the members apply link faults themselves.
+    pub fn without_link_proxy(mut self) -> Result<Self, String> {
+        self.cluster.links = false;
+        self.check_link_ends().map(|()| self)
+    }
+
+    /// Fails if a fault needs the link proxy to tell clients apart, and there is none.
+    fn check_link_ends(&self) -> Result<(), String> {
+        let needs_proxy =
+            |fault: &Fault| fault.command().is_some() || (fault.is_on_client_link() && self.arms.len() > 1);
+        let mut faults =
+            self.faults().map(|(_, step)| &step.fault).filter(|fault| !self.cluster.links && fault.needs_links());
+        match faults.find(|fault| needs_proxy(fault)) {
+            Some(fault) => {
+                Err(format!("without the link proxy, \"{fault}\" would affect every client; select one arm"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// Returns whether a step adds or removes nodes.

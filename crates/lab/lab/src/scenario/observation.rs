@@ -7,7 +7,7 @@ use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::core::v1::{Container, Pod};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::metav1::v1::ObjectMeta;
-use squall_referee::history::World;
+use squall_referee::history::{Subject, World};
 
 use super::count::Count;
 use crate::faults::CommandState;
@@ -17,6 +17,8 @@ use crate::objects::State;
 pub struct Observation<'a> {
     /// The latest recorded state of the store.
     pub world: &'a World,
+    /// The events and the restarted pods that have been removed, and still count.
+    pub removed: &'a [Subject],
     /// The objects of every kind, if the scenario needs them and they have been read.
     pub objects: Option<&'a State>,
     /// The arm's namespace.
@@ -39,8 +41,7 @@ impl<'a> Observation<'a> {
     pub(super) fn pods(&self, labels: &'a BTreeMap<String, String>) -> impl Iterator<Item = &'a Pod> + use<'a> {
         let world = self.world;
         let namespace = self.namespace;
-        let has_all = move |pod: &&Pod| labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value));
-        world.pods().filter(move |pod| pod.metadata.namespace == namespace).filter(has_all)
+        world.pods().filter(move |pod| is_selected(pod, namespace, labels))
     }
 
     pub(super) fn pods_hold(
@@ -79,10 +80,19 @@ impl<'a> Observation<'a> {
         })
     }
 
+    /// Returns the number of container restarts in the pods with these labels, also in those that are gone.
+    pub(super) fn restarts(&self, labels: &BTreeMap<String, String>) -> i64 {
+        let removed = self.removed.iter().filter_map(|it| if let Subject::Pod(pod) = it { Some(&**pod) } else { None });
+        let pods = self.world.pods().chain(removed).filter(|pod| is_selected(pod, self.namespace, labels));
+        pods.flat_map(|pod| &pod.status.container_statuses).map(|status| i64::from(status.restart_count)).sum()
+    }
+
     /// Returns the number of occurrences of events with `reason`. In Kubernetes, an event that occurred once may have
     /// no count.
     pub(super) fn events(&self, reason: &str, object: Option<&str>) -> i64 {
-        let events = self.world.events().filter(|event| {
+        let removed =
+            self.removed.iter().filter_map(|it| if let Subject::Event(event) = it { Some(&**event) } else { None });
+        let events = self.world.events().chain(removed).filter(|event| {
             event.metadata.namespace == self.namespace
                 && event.reason == reason
                 && object.is_none_or(|object| event.involved_object.name == object)
@@ -125,6 +135,10 @@ pub(super) fn has_name(meta: &ObjectMeta, namespace: &str, name: &str) -> bool {
 
 pub(super) fn first_image(containers: &[Container]) -> &str {
     containers.first().map_or("", |container| container.image.as_str())
+}
+
+fn is_selected(pod: &Pod, namespace: &str, labels: &BTreeMap<String, String>) -> bool {
+    pod.metadata.namespace == namespace && labels.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
 }
 
 fn has_image(pod: &Pod, image: Option<&str>) -> bool {

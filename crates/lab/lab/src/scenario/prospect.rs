@@ -33,6 +33,10 @@ impl Condition {
             Self::Served { version, requests } => {
                 counter_prospect(*requests, observed.responses.get(version).copied().unwrap_or(0))
             }
+            Self::Restarts { labels, count } => counter_prospect(*count, observed.restarts(labels)),
+            Self::Events { reason, object, count } => {
+                counter_prospect(*count, observed.events(reason, object.as_deref()))
+            }
             Self::Acknowledged(count) => counter_prospect(*count, observed.acknowledged),
             Self::Command { name, is: CommandState::Running | CommandState::Stopped }
                 if observed.exited.contains_key(name) =>
@@ -66,9 +70,7 @@ impl Condition {
             | Self::NoController(_)
             | Self::Pods { .. }
             | Self::Gone { .. }
-            | Self::Endpoints { .. }
-            | Self::Restarts { .. }
-            | Self::Events { .. } => Prospect::Open,
+            | Self::Endpoints { .. } => Prospect::Open,
         }
     }
 
@@ -147,6 +149,7 @@ mod tests {
         let world = world();
         let observed = Observation {
             response_times: &Vec::new,
+            removed: &[],
             objects: None,
             world: &world,
             namespace: "arm",

@@ -34,6 +34,7 @@ pub struct ScenarioFile {
     /// A one-sentence summary.
     title: String,
     /// What the scenario shows.
+    #[serde(default)]
     explain: String,
     /// The cluster to start.
     #[serde(default)]
@@ -104,7 +105,9 @@ impl Scenario {
     /// scenario's commands.
     pub fn read(text: &str, file: &str, dir: &Path) -> Result<Self, String> {
         let read: ScenarioFile = manifest::typed(text).map_err(|error| error.in_file(file))?;
-        validate_scenario(read, dir).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
+        let scenario = validate_scenario(read, dir)
+            .map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))?;
+        scenario.check_link_ends().map(|()| scenario).map_err(|problem| format!("{file}: {problem}"))
     }
 }
 
@@ -311,7 +314,6 @@ arms:
                 "    for: 1s\n    until: {noController: a}",
                 "x.yaml:14:5: a fault can have `for` or `until`",
             ),
-            ("title: An", "cluster: {links: false}\ntitle: An", "x.yaml:17:5: this scenario has no links to break"),
             ("kill:", "slay:", "x.yaml:14:13: unknown variant `slay`"),
             ("expect:", "expects:", "x.yaml:20:3: unknown field `expects`"),
             ("replicas: 1", "replicas: one", "x.yaml:21:"),

@@ -8,13 +8,14 @@
 //!   `listings`, `pod_exits` and `pod_lifetimes`, and `connection_cause` for requests that had reached a pod.
 //! - `service_port` finds the pods that requests cannot reach after a change to the ports of their Service.
 //! - `floor` checks the minimum number of ready pods of an arm.
-//! - `unfinished` finds the rollouts that had not finished at the end.
+//! - `unfinished` finds the rollouts that had not finished at the end. `final_state` judges a cluster that has no scenario.
 //! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
 mod attribution;
 mod cause;
 mod connection_cause;
 mod dips;
+mod final_state;
 #[cfg(test)]
 mod fixtures;
 mod floor;
@@ -32,6 +33,7 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 pub use dips::{Dip, DipFinder};
+pub use final_state::ServiceLosses;
 pub use outage::Outage;
 pub use overload::{around, explains_timeout};
 use schemars::JsonSchema;
@@ -122,6 +124,15 @@ pub struct Verdict {
     /// The period with the worst CPU contention, or `None` if it is unknown.
     #[serde(rename = "processor")]
     pub cpu: Option<CpuSample>,
+}
+
+impl Verdict {
+    /// Adds reasons, and updates the outcome.
+    pub fn add_reasons(&mut self, reasons: Vec<Reason>) {
+        self.reasons.extend(reasons);
+        self.reasons.order_by_key(|reason| std::cmp::Reverse(reason.outcome));
+        self.outcome = self.reasons.first().map_or(Outcome::Pass, |worst| worst.outcome);
+    }
 }
 
 /// Everything that the verdict is based on.

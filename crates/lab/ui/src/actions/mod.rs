@@ -11,8 +11,7 @@ use squall_api::core::v1::Service;
 use squall_api::meta::parse_resource_version;
 use squall_client::{Api, Client};
 use squall_cluster::{Cluster, MemberName, Role};
-use squall_lab::faults::manual::{HealResult, heal, unused_name};
-use squall_lab::faults::manual_log::FaultLog;
+use squall_lab::faults::ledger::{Healed, Ledger, Selection, heal, resolve_victims};
 use squall_lab::faults::{Fault, FaultContext};
 use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
 
@@ -106,7 +105,7 @@ impl<'a> ActionRunner<'a> {
                 Ok(format!("{fault}: {}", victims.join(", ")))
             }
             Action::Heal(name) => {
-                let receipts = self.heal(name).await;
+                let receipts = self.heal(name).await?;
                 ensure!(!receipts.is_empty(), "the fault is no longer active");
                 Ok(receipts.join("\n"))
             }
@@ -134,40 +133,22 @@ impl<'a> ActionRunner<'a> {
         // A link proxy knows a client only by the addresses in this kubeconfig.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
-        let ctx = FaultContext {
-            cluster: &self.cluster,
-            client: &self.client,
-            commands: &commands,
-            slot: 0,
-            namespace: "default",
-        };
-        let name = match name {
-            Some(name) => name,
-            None => {
-                let faults = self.state.processes.borrow().faults.clone();
-                unused_name(&*self.cluster.lock().await, fault, &faults)
-            }
-        };
-        let active = fault.inject(&name, &ctx).await?;
-        FaultLog::of(self.cluster.lock().await.dir()).started(&name, fault, &active)?;
-        Ok(active.victims())
+        let (cluster, client) = (&self.cluster, &self.client);
+        let ctx = FaultContext { cluster, client, commands: &commands, slot: 0, namespace: "default", resolved: &[] };
+        let faults = std::slice::from_ref(fault);
+        let resolved = resolve_victims(faults, &ctx).await?;
+        let dir = cluster.lock().await.dir().to_owned();
+        let mut ledger = Ledger::lock(&dir).await?;
+        ledger.update(&*cluster.lock().await).await;
+        let armed = ledger.arm(faults, name.as_deref(), None)?;
+        let (entry, _) = ledger.inject(armed[0].id, fault, None, &FaultContext { resolved: &resolved, ..ctx }).await?;
+        ledger.check_saved().map(|()| entry.victims)
     }
 
     /// Heals the faults with this name, or all faults, and returns a message for each.
-    async fn heal(&mut self, name: Option<String>) -> Vec<String> {
-        let cluster = self.cluster.get_mut();
-        // A killed node consists of two members: its kubelet and its runtime.
-        let node = name.as_ref().filter(|name| name.starts_with("node-")).and_then(|node| cluster.named(node).ok());
-        let names = node.map_or(vec![name], |members| members.iter().map(|member| Some(member.to_string())).collect());
-        let mut healed = Vec::new();
-        for name in names {
-            healed.extend(heal(cluster, name.as_deref()).await);
-        }
-        let receipt = |item: HealResult| match item.receipt {
-            Ok(receipt) => format!("healed {} ({}) {receipt}", item.fault.name, item.fault.text),
-            Err(error) => format!("not healed: {} on {}: {error:#}", item.fault.name, item.fault.member),
-        };
-        healed.into_iter().map(receipt).collect()
+    async fn heal(&mut self, name: Option<String>) -> anyhow::Result<Vec<String>> {
+        let healed = heal(self.cluster.get_mut(), name.as_deref().map_or(Selection::All, Selection::Name)).await?;
+        healed.iter().map(Healed::describe).collect()
     }
 
     fn kill(&self, matches: impl Fn(&Command) -> bool) -> anyhow::Result<String> {
@@ -243,7 +224,7 @@ impl<'a> ActionRunner<'a> {
             Course::Chapter => {
                 self.load_generator = None;
                 self.commands.forget(UPDATE);
-                self.heal(None).await;
+                self.heal(None).await?;
                 self.perform(StepAction::Run(CLEAN_UP)).await?;
             }
         }
@@ -257,7 +238,7 @@ impl<'a> ActionRunner<'a> {
             StepAction::Load(service) => self.load(Some(service.to_owned())).await?,
             StepAction::Kill(line) => drop(self.kill(|command| command.line == line)?),
             StepAction::Fault(fault) => drop(self.inject(&serde_json::from_str(fault)?, None).await?),
-            StepAction::Heal => drop(self.heal(None).await),
+            StepAction::Heal => drop(self.heal(None).await?),
         }
         Ok(())
     }

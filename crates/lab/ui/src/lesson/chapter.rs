@@ -243,7 +243,7 @@ fn is_half_done(view: &ClusterView, env: &Environment) -> bool {
 
 fn is_client_cut_off(env: &Environment) -> bool {
     let mut cuts =
-        env.faults.iter().filter_map(|fault| fault.link.as_ref()).filter(|link| link.passage() != Passage::Open);
+        env.parts().filter_map(|(_, part)| part.link.as_ref()).filter(|link| link.passage() != Passage::Open);
     cuts.any(|link| matches!(link.from.parse(), Ok(End::Client(_))))
 }
 

@@ -3,7 +3,7 @@
 use maud::{Markup, html};
 use serde_json::json;
 use squall_cluster::{ProcessState, Role};
-use squall_lab::faults::manual::base_name;
+use squall_lab::faults::ledger::{ActiveFault, Part};
 use squall_why::Explanation;
 
 use super::plane::{MemberState, render_fault};
@@ -117,21 +117,12 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
 /// Renders the active faults of a member (a cluster process) or of a node, and buttons to inject more.
 fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) -> Markup {
     let is_own = |end: &String| end.parse().is_ok_and(|end| display_name(end) == name);
-    let mut own: Vec<_> = ctx
-        .env
-        .faults
-        .iter()
-        .filter(|fault| match &fault.link {
-            Some(link) => is_own(&link.from) || is_own(&link.to),
-            None => !fault.is_process_fault() && !fault.is_on_pods && display_name(fault.member) == name,
-        })
-        .collect();
-    own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
+    let is_own_part = |part: &Part| match &part.link {
+        Some(link) => is_own(&link.from) || is_own(&link.to),
+        None => part.state.is_none() && !part.is_on_pods && display_name(part.member) == name,
+    };
     html! {
-        @for fault in own {
-            p { (render_fault(fault, ctx)) }
-            (ctx.button("main", "heal", base_name(&fault.name), ctx.text(["Heal", "복구"])))
-        }
+        (healable(ctx.env.faults.iter().filter(|fault| fault.parts.iter().any(is_own_part)), ctx))
         @match state {
             ProcessState::Stopped => (ctx.button("main", "heal", name, ctx.text(["Start it again", "다시 시작"]))),
             ProcessState::Paused => (ctx.button("main", "heal", name, ctx.text(["Resume it", "재개"]))),
@@ -145,19 +136,29 @@ fn faults(name: &str, role: Role, state: ProcessState, ctx: &RenderContext<'_>) 
     }
 }
 
+/// Renders faults, each with a button that heals it.
+fn healable<'a>(faults: impl Iterator<Item = &'a ActiveFault>, ctx: &RenderContext<'_>) -> Markup {
+    html! {
+        @for fault in faults {
+            p { (render_fault(fault, ctx)) }
+            (ctx.button("main", "heal", &fault.entry.name, ctx.text(["Heal", "복구"])))
+        }
+    }
+}
+
 fn link_card(ends: [&str; 2], ctx: &RenderContext<'_>) -> Card {
     let [from, to] = ends;
     let mut own: Vec<_> = faults_on(ends, ctx).map(|(fault, _)| fault).collect();
+    own.dedup_by_key(|fault| &fault.entry.name);
     let about = html! {
         @for fault in &own { p { (render_fault(fault, ctx)) } }
         @if own.is_empty() { p { (ctx.text(["The link is healthy.", "정상적으로 연결되어 있습니다."])) } }
     };
-    own.dedup_by_key(|fault| base_name(&fault.name).to_owned());
     let cut = json!({"cut": {"from": from, "to": to}});
     let reset = json!({"cut": {"from": from, "to": to, "reset": true}});
     let slow = json!({"slow": {"from": from, "to": to, "delay": "100ms"}});
     let actions = html! {
-        @for fault in &own { (ctx.button("main", "heal", base_name(&fault.name), ctx.text(["Restore it", "연결 복구"]))) }
+        @for fault in &own { (ctx.button("main", "heal", &fault.entry.name, ctx.text(["Restore it", "연결 복구"]))) }
         @if own.is_empty() {
             (ctx.button("harm", "fault", &cut.to_string(), ctx.text(["Cut it", "연결 끊기"])))
             (ctx.button("", "fault", &reset.to_string(), ctx.text(["Reset its connections", "연결 리셋"])))
@@ -232,8 +233,9 @@ fn pod_card(pod: &Pod, ctx: &RenderContext<'_>) -> Card {
     };
     let commands =
         [(["Delete", "삭제"], "delete"), (["Logs", "로그"], "logs"), (["Describe", "상세 정보"], "describe")];
+    let faults = || ctx.env.faults_on_pod(&pod.namespace, &pod.name);
     let actions = html! {
-        (pod_faults(&name, &pod.namespace, ctx))
+        @if faults().next().is_some() { (healable(faults(), ctx)) } @else { (pod_faults(&name, &pod.namespace, ctx)) }
         @for (text, subcommand) in commands { (run_button(text, &[subcommand, &name, "-n", &pod.namespace], ctx)) }
     };
     Card { title: qualified_name(&pod.namespace, &pod.name), about, actions }
@@ -254,7 +256,9 @@ fn app_card(app: &App<'_>, ctx: &RenderContext<'_>) -> Card {
     };
     let versions =
         VERSIONS.iter().filter(|(version, _)| repository(app.image) == EXAMPLE_IMAGE && *version != app.version());
+    let has_hit = |fault: &&ActiveFault| app.pods.iter().any(|pod| fault.hits_pod(&pod.namespace, &pod.name));
     let actions = html! {
+        (healable(ctx.env.faults.iter().filter(has_hit), ctx))
         @if matches!(app.kind, "Deployment" | "StatefulSet" | "DaemonSet") {
             @for (version, text) in versions { (command_button(*text, &["set", "image"], &[&format!("{}={EXAMPLE_IMAGE}:{version}", app.container)])) }
             form.field method="post" action="do" {

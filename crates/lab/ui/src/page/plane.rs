@@ -1,17 +1,14 @@
 //! Renders the control plane and the active faults. The apiservers are drawn in the middle, between the
 //! controller-managers and below the client.
 
-use std::collections::BTreeMap;
-
 use maud::{Markup, html};
 use squall_cluster::{MemberReport, ProcessState, Role};
-use squall_lab::faults::manual::{InjectedFault, base_name};
+use squall_lab::faults::ledger::ActiveFault;
 use squall_server::faults::Passage;
 
 use super::RenderContext;
 use super::region::Region;
 use super::wires::{CLIENT, STORE, faults_on};
-use crate::environment::display_name;
 use crate::language::{Text, localize};
 use crate::view::PodState;
 
@@ -103,11 +100,8 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
 
 fn member(report: &MemberReport, ctx: &RenderContext<'_>) -> Markup {
     let (class, label) = MemberState::of(report, ctx).class_and_label(report.member.role);
-    let is_broken = ctx
-        .env
-        .faults
-        .iter()
-        .any(|fault| fault.member == report.member && !fault.is_process_fault() && !fault.is_on_pods);
+    let is_broken =
+        ctx.env.parts().any(|(_, part)| part.member == report.member && part.state.is_none() && !part.is_on_pods);
     html! {
         button.member.(class).broken[is_broken] id=(report.member) data-thing={ "member/" (report.member) } {
             b { (report.member) }
@@ -118,19 +112,14 @@ fn member(report: &MemberReport, ctx: &RenderContext<'_>) -> Markup {
 
 /// Renders the active faults, each with a button that heals it.
 pub fn faults(ctx: &RenderContext<'_>) -> Region {
-    let mut all: BTreeMap<String, &InjectedFault> = BTreeMap::new();
-    for fault in &ctx.env.faults {
-        let name =
-            if fault.is_process_fault() { display_name(fault.member) } else { base_name(&fault.name).to_owned() };
-        all.entry(name).or_insert(fault);
-    }
+    let all = &ctx.env.faults;
     let heal = ctx.text(["Heal", "복구"]);
     let more = all.len().saturating_sub(MAX_FAULTS);
     let content = html! {
         @if !all.is_empty() {
             ul {
-                @for (name, fault) in all.iter().take(MAX_FAULTS) {
-                    li { span { (render_fault(fault, ctx)) } (ctx.button("", "heal", name, heal)) }
+                @for fault in all.iter().take(MAX_FAULTS) {
+                    li { span { (render_fault(fault, ctx)) } (ctx.button("", "heal", &fault.entry.name, heal)) }
                 }
                 @if all.len() > 1 {
                     li {
@@ -145,10 +134,11 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
 }
 
 /// Renders a fault with its effect so far.
-pub fn render_fault(fault: &InjectedFault, ctx: &RenderContext<'_>) -> Markup {
+pub fn render_fault(fault: &ActiveFault, ctx: &RenderContext<'_>) -> Markup {
+    // The pods themselves have a mark.
+    let effect = if fault.entry.is_on_pods() && !fault.entry.is_armed() { String::new() } else { fault.effect() };
     html! {
-        @if fault.link.is_none() && !fault.is_on_pods { b { (display_name(fault.member)) } " " }
-        (ctx.language.translate_fault(&fault.text))
-        @if !fault.receipt.is_empty() { span.soft { " (" (fault.receipt) ")" } }
+        b { (ctx.language.translate_fault(&fault.entry.text)) }
+        @if !effect.is_empty() { span.soft { " (" (ctx.language.translate_fault(&effect)) ")" } }
     }
 }

@@ -75,7 +75,9 @@ pub fn returns_errors(pod: &Pod, ctx: &RenderContext<'_>) -> bool {
 /// Renders a clickable pod. The caption is its app's name, or its state if the pod is not healthy.
 pub fn chip(pod: &Pod, labels: &Labels, ctx: &RenderContext<'_>) -> Markup {
     let has_errors = pod.state == PodState::Ready && returns_errors(pod, ctx);
+    let fault = ctx.env.faults_on_pod(&pod.namespace, &pod.name).next();
     let caption = match pod.state {
+        _ if fault.is_some() => fault.map_or("", |fault| fault.entry.name.as_str()),
         PodState::Ready if ctx.env.is_down(&pod.node) => ctx.text(["lost", "응답 없음"]),
         PodState::Ready if has_errors => ctx.text(["errors", "오류 응답"]),
         PodState::Ready => labels.names.get(app_name(pod, ctx)).map_or("", String::as_str),
@@ -84,7 +86,7 @@ pub fn chip(pod: &Pod, labels: &Labels, ctx: &RenderContext<'_>) -> Markup {
     let version = labels.versions.get(&short_version(&pod.version)).map_or("", String::as_str);
     let tooltip = format!("{}: {}, {}", pod.name, pod.version, pod.status);
     html! {
-        button.pod.(color_class(&pod.version, &ctx.view.palette)).(pod.state.as_str()).errs[has_errors] id=(id(pod)) data-thing=(id(pod)) data-tip=(tooltip) aria-label=(tooltip) {
+        button.pod.(color_class(&pod.version, &ctx.view.palette)).(pod.state.as_str()).errs[has_errors || fault.is_some()] id=(id(pod)) data-thing=(id(pod)) data-tip=(tooltip) aria-label=(tooltip) {
             i { b.long[version.chars().count() > 3] { (version) } }
             @if let Some(ordinal) = pod.ordinal { em.ordinal { (ordinal) } }
             span { (caption) }

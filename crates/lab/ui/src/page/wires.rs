@@ -3,7 +3,7 @@
 
 use maud::{Markup, html};
 use squall_cluster::{End, Role};
-use squall_lab::faults::manual::InjectedFault;
+use squall_lab::faults::ledger::ActiveFault;
 use squall_server::faults::{LinkFault, Passage};
 
 use super::nodes::Scale;
@@ -101,13 +101,13 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
 pub fn faults_on<'a>(
     [one, other]: [&'a str; 2],
     ctx: &'a RenderContext<'_>,
-) -> impl Iterator<Item = (&'a InjectedFault, &'a LinkFault)> {
+) -> impl Iterator<Item = (&'a ActiveFault, &'a LinkFault)> {
     let is = |end: &str, name: &str| match end.parse() {
         Ok(End::Client(_)) => name == CLIENT,
         Ok(End::Member(member)) => display_name(member) == name || (name == STORE && member.role == Role::Apiserver),
         Err(_) => end.is_empty(),
     };
-    let links = ctx.env.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
+    let links = ctx.env.parts().filter_map(|(fault, part)| Some((fault, part.link.as_ref()?)));
     links.filter(move |(_, link)| {
         // An empty end means "everyone". A fault between one apiserver and everyone does not affect a client's line to
         // the store, because the client can still reach the other apiservers.

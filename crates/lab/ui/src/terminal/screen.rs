@@ -47,13 +47,9 @@ fn summary(view: &ClusterView) -> Line {
 fn members(env: &Environment) -> Vec<Line> {
     let is_shown = |one: &&MemberReport| matches!(one.member.role, Role::Apiserver | Role::ControllerManager);
     let mut lines: Vec<Line> = env.members.iter().filter(is_shown).map(member).collect();
-    // Skip faults without a receipt (a report of the fault's effect). These are stopped or frozen processes, which the
-    // lines above already show.
-    for fault in env.faults.iter().filter(|fault| !fault.receipt.is_empty()) {
-        lines.push(vec![Span::coloured(
-            format!("{}: {} ({})", fault.member, fault.text, fault.receipt),
-            Color::DarkRed,
-        )]);
+    for fault in env.faults.iter().filter(|fault| fault.entry.id != 0) {
+        let text = format!("{}: {} ({})", fault.entry.name, fault.entry.text, fault.effect());
+        lines.push(vec![Span::coloured(text, Color::DarkRed)]);
     }
     lines.extend(env.outage.iter().map(|text| vec![Span::coloured(format!("reconnecting: {text}"), Color::DarkRed)]));
     lines.extend(env.left_out.iter().map(|text| vec![Span::from(format!("left out: {text}"))]));

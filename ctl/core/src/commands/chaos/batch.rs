@@ -66,37 +66,10 @@ pub fn select_shard<T>(
     items: impl Iterator<Item = T>,
     shard: Option<Shard>,
 ) -> Result<impl Iterator<Item = T>, Failure> {
-    let selected = items.zip(0..).filter(move |(_, index)| is_in_shard(shard, *index));
+    let selected = items.zip(0..).filter(move |(_, index)| shard.is_none_or(|shard| shard.contains(*index)));
     let mut selected = selected.map(|(item, _)| item).peekable();
     if selected.peek().is_none() {
         return Err(Failure::error("this shard is empty: there are fewer runs than shards"));
     }
     Ok(selected)
-}
-
-/// Returns whether the run with this index belongs to `shard`.
-fn is_in_shard(shard: Option<Shard>, index: u64) -> bool {
-    shard.is_none_or(|Shard { number, total }| index.checked_rem(total) == number.checked_rem(total))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shards_cover_each_run_once_from_0_or_1() {
-        for first in [0, 1] {
-            for total in 1..5 {
-                let shards = || (first..first + total).map(|number| Some(Shard { number, total }));
-                for index in 0..12 {
-                    assert_eq!(
-                        shards().filter(|shard| is_in_shard(*shard, index)).count(),
-                        1,
-                        "{first} {total} {index}"
-                    );
-                }
-            }
-        }
-        assert!(is_in_shard(None, 7));
-    }
 }

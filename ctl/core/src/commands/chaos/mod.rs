@@ -43,7 +43,7 @@ pub async fn run(global: &Global, command: ChaosCommand) -> Result<(), Failure> 
         ChaosCommand::Run(args) => run::run(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
         ChaosCommand::Sweep(args) => sweep::run(&args, global.namespace.as_deref()).await,
-        ChaosCommand::Judge(args) => judge(&args, &local_cluster(global)?.dir),
+        ChaosCommand::Judge(args) => judge(&args, &local_cluster(global)?.dir).await,
         ChaosCommand::Merge(args) => merge::merge(&args),
         ChaosCommand::Replay(args) => replay::replay(args).await,
     }
@@ -106,11 +106,11 @@ fn explain(name_or_path: &str) -> Result<(), Failure> {
     Ok(())
 }
 
-fn judge(args: &JudgeArgs, dir: &Path) -> Result<(), Failure> {
+async fn judge(args: &JudgeArgs, dir: &Path) -> Result<(), Failure> {
     outputs::check(&args.outputs).map_err(usage_error)?;
     let cluster = Cluster::open(dir, Lifetime::Detached).map_err(|error| usage_error(error.into()))?;
     let mut results = outputs::Results::new(&args.outputs, args.output);
-    match by_hand::judge(&cluster) {
+    match by_hand::judge(&cluster).await {
         Ok(record) => results.print_and_add(record),
         Err(error) => results.add_failure(error.into()),
     }

@@ -4,12 +4,14 @@ use std::path::{Path, PathBuf};
 
 use squall_lab::report::{Summary, html, junit, text};
 use squall_lab::runner::Record;
+use squall_lab::series::{Series, Shard};
 use squall_referee::history::History;
 use squall_referee::verdict::Outcome;
 use squall_sweep::map::Map;
 
 use crate::cli::{ReportArgs, StatusOutput};
 use crate::failure::Failure;
+use crate::inputs::checksum;
 use crate::output::{line, line_error, print_cells, text as print};
 
 /// Checks up front that the output files can be written.
@@ -34,11 +36,23 @@ pub struct Results<'a> {
     /// The complete records, if the output is JSON.
     records: Option<Vec<Record>>,
     failures: Vec<Failure>,
+    series: Option<Series>,
 }
 
 impl<'a> Results<'a> {
     pub fn new(args: &'a ReportArgs, output: Option<StatusOutput>) -> Self {
-        Self { args, runs: Vec::new(), records: output.map(|StatusOutput::Json| Vec::new()), failures: Vec::new() }
+        Self {
+            args,
+            runs: Vec::new(),
+            records: output.map(|StatusOutput::Json| Vec::new()),
+            failures: Vec::new(),
+            series: None,
+        }
+    }
+
+    /// Marks the runs as one shard of the series that these arguments determine.
+    pub fn in_shard(self, shard: Option<Shard>, arguments: &[String]) -> Self {
+        Self { series: shard.map(|shard| Series::new(checksum(arguments), Some(shard))), ..self }
     }
 
     /// Returns whether standard output is reserved for JSON.
@@ -55,6 +69,7 @@ impl<'a> Results<'a> {
             outcome: record.verdict.outcome,
             reasons: record.verdict.reasons.clone(),
             section: if needs_html { html::section(&record) } else { String::new() },
+            series: self.series.clone(),
         });
         if let Some(records) = &mut self.records {
             records.push(Record { history: History::default(), ..record });
@@ -71,7 +86,7 @@ impl<'a> Results<'a> {
 
     /// Adds a scenario that could not run, which counts as inconclusive.
     pub fn add_failure(&mut self, failure: Failure) {
-        self.runs.push(Summary::incomplete(failure.text()));
+        self.runs.push(Summary { series: self.series.clone(), ..Summary::incomplete(failure.text()) });
         self.failures.push(failure);
     }
 

@@ -1,5 +1,6 @@
 //! `squall chaos random`: runs scenarios that are generated from a seed.
 
+use serde_json::json;
 use squall_cluster::TimingProfile;
 use squall_lab::random;
 use squall_lab::runner::Backend;
@@ -17,7 +18,9 @@ pub async fn run(args: ChaosRandomArgs) -> Result<(), Failure> {
     let first = args.seed.unwrap_or_else(|| fastrand::u64(..1_000_000));
     let seeds = (0..args.runs).map_while(|index| first.checked_add(index));
     let jobs = batch::select_shard(seeds, args.shard).map_err(usage_error)?.map(|seed| job(seed, &args));
-    batch::run(jobs, args.backend, Results::new(&args.outputs, args.output)).await
+    let faults = args.faults.as_deref().map(FaultNumber::indexes);
+    let inputs = [json!([args.seed, args.runs, args.duration, args.backend, faults, args.mutant]).to_string()];
+    batch::run(jobs, args.backend, Results::new(&args.outputs, args.output).in_shard(args.shard, &inputs)).await
 }
 
 /// Validates the flags before the first scenario runs.

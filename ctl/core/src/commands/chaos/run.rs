@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use serde_json::json;
 use squall_cluster::{TimingProfile, check_images};
 use squall_lab::runner::Backend;
 use squall_lab::scenario::{Scenario, built_in, command_line};
@@ -34,7 +35,18 @@ pub async fn run(args: ChaosRunArgs) -> Result<(), Failure> {
     let runs = scenarios.iter().flat_map(|selected| (first..=last).map(move |seed| (selected, seed)));
     let runs = batch::select_shard(runs, args.shard).map_err(usage_error)?;
     let jobs = runs.map(|(selected, seed)| job(selected, seed, &args));
-    batch::run(jobs, args.backend, Results::new(&args.outputs, args.output)).await
+    let settings = json!([
+        args.arm,
+        args.backend,
+        first,
+        last,
+        args.faults.as_deref().map(FaultNumber::indexes),
+        args.mutant,
+        args.timing.as_str(),
+        args.no_link_proxy
+    ]);
+    let inputs = Vec::from_iter(scenarios.iter().map(|it| it.name_or_path.clone()).chain([settings.to_string()]));
+    batch::run(jobs, args.backend, Results::new(&args.outputs, args.output).in_shard(args.shard, &inputs)).await
 }
 
 /// Reads and validates all scenarios and flags before the first scenario runs.
@@ -46,6 +58,12 @@ fn select(args: &ChaosRunArgs) -> Result<Vec<Selected>, Failure> {
     let mut selected = Vec::new();
     for name_or_path in names {
         let scenario = select_arm(find(&name_or_path, Path::new("."))?, &name_or_path, args.arm.as_deref())?;
+        let scenario = match args.no_link_proxy {
+            true => {
+                scenario.without_link_proxy().map_err(|problem| Failure::error(format!("{name_or_path}: {problem}")))?
+            }
+            false => scenario,
+        };
         if args.backend == Backend::Simulation
             && let Some(reason) = scenario.needs_processes()
         {

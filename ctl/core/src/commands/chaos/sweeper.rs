@@ -20,6 +20,8 @@ use super::find;
 use super::run::{DEFAULT_SEED, check_images_of, mutant_of, select_arm};
 use crate::cli::SweepArgs;
 use crate::failure::Failure;
+use crate::inputs::checksum;
+use squall_lab::series::Series;
 
 /// What the runs of a sweep have in common.
 pub struct Sweeper {
@@ -90,8 +92,7 @@ impl Sweeper {
             faults: sweeper.rows.iter().map(|row| row.name.clone()).collect(),
             size: 0,
             left_out_by: BTreeSet::new(),
-            shard_count: args.shard.map_or(1, |shard| shard.total),
-            shards: [args.shard.map_or(0, |shard| shard.number % shard.total)].into(),
+            series: Series::new(checksum(&shlex::split(&arguments(args, namespace)).unwrap_or_default()), args.shard),
             updates: grids,
         };
         Ok((sweeper, map))

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use squall_cluster::{Cluster, ProcessState, own_name};
-use squall_lab::faults::manual_log::FaultLog;
+use squall_cluster::{Cluster, own_name};
+use squall_lab::faults::ledger::Ledger;
 
 use super::open;
 use crate::cli::{AddArgs, MemberRole, RemoveArgs};
@@ -62,12 +62,11 @@ pub async fn remove(args: &RemoveArgs, dir: &Path) -> Result<(), Failure> {
         Some(index) => cluster.remove_node(index).await?,
         None => cluster.remove_apiserver(args.member.parse().map_err(Failure::error)?).await?,
     }
-    let log = FaultLog::of(cluster.dir());
-    for member in before.iter().copied().filter(|member| !cluster.has(*member)) {
-        // The removal is a fault that is over at once, and it ends the member's other faults.
-        let logged = log.member_changed(member, ProcessState::Stopped, format!("{member} removed"), &before);
-        logged.and_then(|()| log.ended(&member.to_string(), None)).unwrap_or_else(warn);
-    }
+    let removed = Vec::from_iter(before.iter().copied().filter(|member| !cluster.has(*member)));
+    let mut ledger = Ledger::lock(cluster.dir()).await?;
+    ledger.record_removal(&args.member, &removed, &before);
+    ledger.update(&cluster).await;
+    ledger.check_saved().unwrap_or_else(warn);
     line(&format!("{} removed", args.member));
     Ok(())
 }

@@ -4,6 +4,7 @@
 mod hosts;
 mod members;
 mod real_images;
+mod request;
 mod signals;
 mod status;
 mod up;
@@ -18,10 +19,12 @@ use std::time::Duration;
 use squall_checkers::agreement::{Comparison, compare_current};
 use squall_client::DIR;
 use squall_cluster::{Cluster, Lifetime, MemberName, Role, delete_remains, has_remains, stop_all_in};
+use squall_lab::faults::ledger::Ledger;
 use squall_server::{logging, ports};
 
 use crate::cli::{CertificatesArgs, ClusterCommand, DownArgs, LogsArgs};
 use crate::cluster_selection::LocalCluster;
+use crate::commands::fault::warn;
 use crate::failure::Failure;
 use crate::output::{line, line_error, text};
 use signals::Signal;
@@ -39,6 +42,7 @@ pub async fn run(command: ClusterCommand, selected: &LocalCluster, namespace: Op
         ClusterCommand::Status(args) => status::status(args, dir).await,
         ClusterCommand::Check => check(dir).await,
         ClusterCommand::Metrics(args) => metrics(&args, dir).await,
+        ClusterCommand::Request(args) => request::run(&args, dir, namespace).await,
         ClusterCommand::Kill(args) => signals::send(Signal::Kill, &args, dir, namespace).await,
         ClusterCommand::Stop(args) => signals::send(Signal::Stop, &args, dir, namespace).await,
         ClusterCommand::Pause(args) => signals::send(Signal::Pause, &args, dir, namespace).await,
@@ -55,7 +59,7 @@ pub async fn run(command: ClusterCommand, selected: &LocalCluster, namespace: Op
         ClusterCommand::Plan(args) => hosts::plan(&args),
         ClusterCommand::Join(args) => hosts::join(&args).await,
         ClusterCommand::Leave(args) => hosts::leave(&args).await,
-        ClusterCommand::Down(args) => down(&args, selected),
+        ClusterCommand::Down(args) => down(&args, selected).await,
     }
 }
 
@@ -96,13 +100,14 @@ fn logs(args: &LogsArgs, dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
-fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
+async fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
     let dir = &selected.dir;
     if args.delete && !selected.is_named && dir != Path::new(DIR) {
         let message =
             format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", dir.display());
         return Err(Failure::error(message));
     }
+    let _ledger = end_faults(dir).await;
     let dir_removed = match open(dir) {
         Ok(cluster) if args.delete => Some(cluster.delete()?),
         Ok(mut cluster) => cluster.down().map(|()| None)?,
@@ -130,6 +135,14 @@ fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
         false => format!("removed the cluster from {dir}; other files in the directory were kept"),
     });
     Ok(())
+}
+
+/// Ends the faults of a cluster that is about to stop. While the result lives, no timer can start a member.
+async fn end_faults(dir: &Path) -> Option<Ledger> {
+    let mut ledger = Ledger::lock(Some(dir).filter(|dir| Cluster::exists(dir))?).await.map_err(warn).ok()?;
+    ledger.end_all();
+    ledger.check_saved().unwrap_or_else(warn);
+    Some(ledger)
 }
 
 /// Compares the apiservers at the current revision.

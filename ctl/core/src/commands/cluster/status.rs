@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::json;
 use squall_cluster::{MemberReport, own_name};
-use squall_lab::faults::manual::active_faults;
+use squall_lab::faults::ledger::{ActiveFault, active_faults};
 
 use super::open;
 use crate::cli::StatusArgs;
@@ -22,9 +22,19 @@ pub async fn status(args: StatusArgs, dir: &Path) -> Result<(), Failure> {
     let faults = active_faults(&cluster).await;
     if args.output.is_some() {
         let members: Vec<_> = rows.iter().map(as_json).collect();
-        let document = json!({ "members": members, "faults": faults });
+        let document =
+            json!({ "members": members, "faults": Vec::from_iter(faults.iter().flat_map(ActiveFault::to_json)) });
         line(&serde_json::to_string_pretty(&document).map_err(Failure::error)?);
         return Ok(());
+    }
+    for fault in &faults {
+        line_error(&format!("fault {} ({}): {}", fault.entry.name, fault.entry.text, fault.effect()));
+    }
+    if !faults.is_empty() {
+        line_error(&format!(
+            "\"{0} fault heal NAME\" heals one fault, and \"{0} fault heal --all\" heals all",
+            own_name()
+        ));
     }
     let mut cells = vec![HEADINGS.map(str::to_owned).to_vec()];
     cells.extend(rows.iter().map(as_cells));
@@ -37,14 +47,6 @@ pub async fn status(args: StatusArgs, dir: &Path) -> Result<(), Failure> {
             "{name} is being added or removed; if that was interrupted, run \"{} cluster remove {name}\"",
             own_name()
         ));
-    }
-    for fault in faults.iter().filter(|fault| !cluster.members().contains(&fault.member)) {
-        line_error(&format!("{} is {}", fault.member, fault.text));
-    }
-    // Skip faults without a receipt (a report of the fault's effect). These are stopped or frozen processes, which the
-    // table already shows.
-    for fault in faults.iter().filter(|fault| !fault.receipt.is_empty()) {
-        line_error(&format!("fault {} on {}: {} ({} so far)", fault.name, fault.member, fault.text, fault.receipt));
     }
     Ok(())
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use squall_cluster::{
     Cluster, Failed, Lifetime, Options, Part, Role, ended, own_name, stop_orphans_of, wait_until_usable,
 };
-use squall_lab::faults::manual_log::FaultLog;
+use squall_lab::faults::ledger::Ledger;
 use squall_platform::time::Instant;
 
 use super::members::finish_interrupted_change;
@@ -30,24 +30,29 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let is_new = !Cluster::exists(&selected.dir);
     let mut cluster = find_or_create(&args, &selected.dir)?;
+    // People delete logs to free space. If this fails, so does the lock.
+    drop(std::fs::create_dir(cluster.dir().join("logs")));
+    let mut ledger = Ledger::lock(cluster.dir()).await?;
+    // The faults of a cluster that has stopped are over.
+    ledger.update(&cluster).await;
     let started = cluster.start_all()?;
-    let log = FaultLog::of(cluster.dir());
-    let logged = if started == cluster.members() {
-        log.cluster_started()
-    } else {
-        started.iter().try_for_each(|member| log.ended(&member.to_string(), None))
-    };
-    logged.unwrap_or_else(warn);
+    ledger.update(&cluster).await;
+    ledger.check_saved().unwrap_or_else(warn);
+    drop(ledger);
     if !args.detach {
         cluster.enter_foreground()?;
     }
     let ready = async {
-        // If this fails, the wait finds the cause.
-        if let Err(error) = finish_interrupted_change(&mut cluster).await {
-            line_error(&format!("warning: {error:#}"));
-        }
+        // A member in transit may never become ready. If its removal fails, the apiservers may still be starting.
+        let removal = finish_interrupted_change(&mut cluster).await;
         let client = cluster.client()?;
-        wait_until_usable(&mut cluster, &client, READY_TIMEOUT).await
+        let failed = wait_until_usable(&mut cluster, &client, READY_TIMEOUT).await?;
+        if removal.is_err() {
+            finish_interrupted_change(&mut cluster)
+                .await
+                .unwrap_or_else(|error| line_error(&format!("warning: {error:#}")));
+        }
+        Ok(failed)
     };
     let ready = tokio::select! {
         ready = ready => ready,
@@ -91,6 +96,8 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
             () = cluster.stopped_elsewhere() => line("another command has stopped the cluster"),
             _ = interruption.wait() => {}
         }
+        // No timer may start a member while the cluster stops.
+        let _ledger = Ledger::lock(cluster.dir()).await;
         return Ok(cluster.leave_foreground()?);
     };
     line(&format!("the cluster ends with process {pid}"));
@@ -99,6 +106,7 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
         _ = ended(pid) => {}
         _ = interruption.wait() => {}
     }
+    let _ledger = super::end_faults(cluster.dir()).await;
     if is_new {
         cluster.delete()?;
     } else {
@@ -152,7 +160,7 @@ fn repair_hint(cluster: &Cluster, selected: &LocalCluster, failed: &[Failed]) ->
             Role::Apiserver => {
                 format!("  {name} cluster remove {member}{dir_flag}\n  {name} cluster add apiserver{dir_flag}")
             }
-            _ => format!("  {name} cluster restart {member}{dir_flag}"),
+            _ => format!("  {name} fault heal {member}{dir_flag}"),
         });
     }
     lines.join("\n")

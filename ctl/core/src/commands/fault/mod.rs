@@ -1,37 +1,41 @@
-//! `squall fault`: injects faults into a running cluster.
+//! `squall fault`: injects faults into a running cluster, lists them and heals them.
+//!
+//! `session` takes a fault through its life, in this process or in the one that `keeper` starts. `notice` tells other
+//! commands about faults.
 
-mod follower;
+mod keeper;
+pub mod notice;
+mod session;
 
 use std::path::Path;
-use std::time::Duration;
 
 use futures_util::future::join_all;
 use serde_json::json;
 use squall_api::manifest;
 use squall_cluster::{Cluster, Lifetime, own_name};
+use squall_lab::faults::Fault;
 use squall_lab::faults::chaos_mesh::{self, Experiment};
-use squall_lab::faults::manual::{self, HealResult, InjectedFault};
-use squall_lab::faults::manual_log::FaultLog;
-use squall_lab::faults::{Commands, Fault, FaultContext};
-use tokio::sync::Mutex;
+use squall_lab::faults::ledger::{self, ActiveFault, Healed, Selection, active_faults};
+
+pub use session::Session;
 
 use crate::cli::{ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 use crate::failure::{EXIT_USAGE, Failure};
-use crate::interruption::Interruption;
 use crate::output::{line, line_error, print_cells, text};
 
 /// Runs a command.
 pub async fn run(command: FaultCommand, dir: &Path, namespace: Option<&str>) -> Result<(), Failure> {
     let namespace = namespace.unwrap_or("default");
     match command {
-        FaultCommand::Inject(InjectArgs { fault, flags }) => inject(&fault, flags, dir, namespace).await,
+        FaultCommand::Inject(InjectArgs { faults, flags }) => inject(&faults, flags, dir, namespace).await,
         FaultCommand::Disk(args) => {
-            let InjectArgs { fault, flags } = args.into();
-            inject(&fault, flags, dir, namespace).await
+            let InjectArgs { faults, flags } = args.into();
+            inject(&faults, flags, dir, namespace).await
         }
         FaultCommand::Apply(args) => apply(&args, dir, namespace).await,
-        FaultCommand::Follow { fault, flags } => {
-            inject_here(&serde_json::from_str(&fault).map_err(Failure::error)?, flags, dir, namespace).await
+        FaultCommand::Follow { faults, flags } => {
+            let faults: Result<Vec<Fault>, _> = faults.iter().map(|fault| serde_json::from_str(fault)).collect();
+            Box::pin(Session::open(dir, namespace)?.run(&faults.map_err(Failure::error)?, &flags, true)).await
         }
         FaultCommand::List(args) => list(&args, dir).await,
         FaultCommand::Heal(args) => heal(&args, dir).await,
@@ -55,98 +59,42 @@ async fn apply(args: &ExperimentArgs, dir: &Path, namespace: &str) -> Result<(),
     }
     let injections = experiments.iter().map(|Experiment { name, fault, duration }| {
         let name = Some(name.clone()).filter(|name| !name.is_empty());
-        inject(fault, FaultFlags { name, duration: *duration }, dir, namespace)
+        let flags = FaultFlags { name, duration: *duration, ..FaultFlags::default() };
+        inject(std::slice::from_ref(fault), flags, dir, namespace)
     });
     Failure::all(join_all(injections).await.into_iter().filter_map(Result::err).collect())
 }
 
-/// Injects a fault, and heals it if it has a duration.
-pub async fn inject(fault: &Fault, flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
-    fault.check().map_err(|problem| Failure::usage("fault", &problem))?;
-    if fault.follows_pods() && flags.duration.is_none() {
-        return follower::start(fault, &flags, dir, namespace).await;
+/// Injects or arms faults, and waits for those that have a duration and no trigger.
+pub async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
+    faults.iter().try_for_each(Fault::check).map_err(|problem| Failure::usage("fault", &problem))?;
+    // A fault on requests ends with the process that intercepts them.
+    let outlasts_command = |fault: &Fault| fault.follows_pods() || (flags.duration.is_some() && !fault.needs_polling());
+    match flags.trigger().is_some() || faults.iter().any(outlasts_command) {
+        true => keeper::start(faults, &flags, dir, namespace).await,
+        false => Box::pin(Session::open(dir, namespace)?.run(faults, &flags, false)).await,
     }
-    inject_here(fault, flags, dir, namespace).await
-}
-
-async fn inject_here(fault: &Fault, flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
-    let cluster = open(dir)?;
-    let before = manual::active_faults(&cluster).await;
-    let name = flags.name.unwrap_or_else(|| manual::unused_name(&cluster, fault, &before));
-    // A link proxy knows a client only by the addresses in this kubeconfig.
-    let proxied_kubeconfig = cluster.options().links.then(|| cluster.client_kubeconfig(0)).transpose()?;
-    let log = FaultLog::of(cluster.dir());
-    let client = cluster.client()?;
-    let commands = Commands::default();
-    let cluster = Mutex::new(cluster);
-    let target = FaultContext { cluster: &cluster, client: &client, commands: &commands, slot: 0, namespace };
-    // The follower of a fault that was just healed must not clean up a new one with the same name.
-    let id = if fault.is_on_pods() { format!("{name}/{}", fastrand::u32(..)) } else { name.clone() };
-    let mut active = fault.inject(&id, &target).await?;
-    log.started(&id, fault, &active).unwrap_or_else(warn);
-    let remark = if fault.is_on_pods() && active.victims().is_empty() { " (no pod matches yet)" } else { "" };
-    line(&format!("{name}: {fault}{remark}"));
-    if fault.needs_links() && active.victims().is_empty() {
-        line_error("warning: the fault has no effect, because both ends are the same member");
-    }
-    if let Some(kubeconfig) = proxied_kubeconfig.filter(|_| fault.is_on_client_link()) {
-        line_error(&format!(
-            "note: this cluster has a link proxy (--links), so the fault affects only clients with the kubeconfig {}",
-            kubeconfig.display()
-        ));
-    }
-    if flags.duration.is_none() && !fault.needs_polling() && !fault.is_on_pods() {
-        return Ok(manual::record_fault_name(&*cluster.lock().await, &name, &before).await?);
-    }
-    let mut interruption = Interruption::listen()?;
-    if flags.duration.is_none() && fault.needs_polling() {
-        line_error("the fault is active until you press Ctrl-C");
-    }
-    let mut is_healed = false;
-    // An interruption heals the fault early.
-    let end = async {
-        tokio::select! {
-            _ = tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interruption.wait()) => {}
-            () = follower::healed(dir, &id), if fault.follows_pods() => is_healed = true,
-        }
-    };
-    active.poll_during(&target, end).await;
-    let (victims, harm) = (active.victims(), active.harm());
-    let receipt = active.heal(&target).await?;
-    log.summarize(&id, victims, harm, receipt.clone()).unwrap_or_else(warn);
-    if is_healed {
-        line(&format!("{name} was ended by another command"));
-        return Ok(());
-    }
-
-    let ending = if fault.is_on_pods() && !fault.follows_pods() { "done" } else { "healed" };
-    let no_effect = if receipt.took_effect || receipt.failed { "" } else { "no effect: " };
-    line(&format!("{name} {ending}: {no_effect}{}", receipt.text));
-    Ok(())
 }
 
 async fn list(args: &FaultListArgs, dir: &Path) -> Result<(), Failure> {
-    let found = manual::active_faults(&open(dir)?).await;
+    let faults = active_faults(&open(dir)?).await;
     if args.output.is_some() {
-        line(&serde_json::to_string_pretty(&found).map_err(Failure::error)?);
+        let rows: Vec<_> = faults.iter().flat_map(ActiveFault::to_json).collect();
+        line(&serde_json::to_string_pretty(&rows).map_err(Failure::error)?);
         return Ok(());
     }
-    if found.is_empty() {
+    if faults.is_empty() {
         line("no active faults");
         return Ok(());
     }
-    let mut cells = vec![["NAME", "MEMBER", "FAULT", "EFFECT"].map(str::to_owned).to_vec()];
-    cells.extend(found.into_iter().map(|fault| match fault.is_on_pods {
-        true => vec![fault.shown_name(), "pods".to_owned(), fault.text, fault.receipt],
-        false => vec![fault.name, fault.member.to_string(), fault.text, fault.receipt],
-    }));
+    let mut cells = vec![["NAME", "FAULT", "EFFECT"].map(str::to_owned).to_vec()];
+    cells.extend(faults.iter().map(|fault| vec![fault.entry.name.clone(), fault.entry.text.clone(), fault.effect()]));
     print_cells(&cells, 3);
     Ok(())
 }
 
 async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
-    let mut cluster = open(dir)?;
-    let healed = manual::heal(&mut cluster, args.name.as_deref()).await;
+    let healed = ledger::heal(&mut open(dir)?, args.name.as_deref().map_or(Selection::All, Selection::Name)).await?;
     if healed.is_empty()
         && let Some(name) = &args.name
     {
@@ -155,22 +103,11 @@ async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
             own_name()
         )));
     }
-    let mut failures = Vec::new();
-    for HealResult { fault, receipt } in healed {
-        let name = fault.shown_name();
-        let InjectedFault { text, member, .. } = fault;
-        match receipt {
-            Ok(receipt) if receipt.is_empty() => line(&format!("{name} healed ({text})")),
-            Ok(receipt) => line(&format!("{name} healed ({text}): {receipt}")),
-            Err(error) => {
-                failures.push(Failure::error(format!("healing {name} ({text}) on {member}: {error:#}")));
-            }
-        }
-    }
-    Failure::all(failures)
+    let report = |healed: Healed| healed.describe().map(|text| line(&text)).map_err(Failure::from).err();
+    Failure::all(healed.into_iter().filter_map(report).collect())
 }
 
-/// Reports that the log of faults could not be written. That must not keep a cluster from being operated.
+/// Reports that the ledger could not be used. That must not keep a cluster from being operated.
 #[expect(clippy::needless_pass_by_value, reason = "it is passed to `unwrap_or_else`")]
 pub fn warn(error: anyhow::Error) {
     line_error(&format!("warning: \"chaos judge\" will not know of this: {error:#}"));

@@ -59,7 +59,7 @@ impl View {
         lines.extend(
             self.sets.iter().rev().filter(|(_, set)| alive(set)).map(|(number, set)| bar(*number, set, desired)),
         );
-        lines.push(self.status_line.clone());
+        lines.extend(Some(self.status_line.clone()).filter(|line| !line.is_empty()));
         self.live.show(&format!("{:>6.1}s", self.start.elapsed().as_secs_f64()), &self.status_line, &lines);
     }
 

@@ -144,7 +144,8 @@ fn draw(deployment: &Deployment, requested: i64, view: &mut View) -> Result<Roll
     check_revision(deployment, requested)?;
     let progress = progress(deployment);
     let (Progress::Ongoing(text) | Progress::Done(text) | Progress::Failed(text)) = &progress;
-    view.set_status_line(text);
+    // The result is printed below the view.
+    view.set_status_line(if matches!(progress, Progress::Ongoing(_)) { text } else { "" });
     view.show();
     match progress {
         Progress::Ongoing(_) => Ok(RolloutState::Running),

@@ -22,6 +22,7 @@ const EXIT_INTERRUPTED: u8 = 130;
 /// Prints an explanation for each object, or for everything that is stuck.
 pub async fn run(context: &Context, args: WhyArgs) -> Result<(), Failure> {
     let mut printer = Printer::new(context, &args)?;
+    printer.start_with(Box::pin(super::fault::notice::in_force(context.global())).await);
     if args.resource.is_empty() && !args.wait {
         return survey(context, &args, &mut printer).await;
     }

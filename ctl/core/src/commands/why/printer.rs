@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use squall_cluster::own_name;
+use squall_lab::faults::ledger::{ActiveFault, Entry};
 use squall_objects::escape::shell_word;
 use squall_platform::is_simulated;
 use squall_platform::time::Instant;
-use squall_remedy::{Attempt, CommandLine, Report, skip_verification, verify};
+use squall_remedy::{Attempt, CommandLine, InjectedFault, Report, skip_verification, verify};
 use squall_why::{Diagnosis, Survey};
 
 use crate::cli::WhyArgs;
@@ -24,6 +25,8 @@ pub struct Printer<'a> {
     /// Why no fix is tried, if none is.
     skip_reason: Option<&'static str>,
     has_printed: bool,
+    /// The faults in force, each with the command that heals it.
+    faults: Vec<(ActiveFault, String)>,
 }
 
 impl<'a> Printer<'a> {
@@ -34,7 +37,42 @@ impl<'a> Printer<'a> {
             Some(other) => return Err(Failure::error(format!("unknown output format {other:?}: use json"))),
         };
         let skip_reason = (args.no_verify || is_simulated()).then_some("verification is turned off");
-        Ok(Self { context, args, is_json, skip_reason, time_left: args.verify_timeout, has_printed: false })
+        Ok(Self {
+            context,
+            args,
+            is_json,
+            skip_reason,
+            time_left: args.verify_timeout,
+            has_printed: false,
+            faults: Vec::new(),
+        })
+    }
+
+    /// Names the faults of a local cluster. They come first, because the cluster may not respond while they last.
+    pub fn start_with(&mut self, faults: Vec<(ActiveFault, String)>) {
+        for (fault, command) in faults.iter().filter(|_| !self.is_json) {
+            let effect =
+                Some(fault.effect()).filter(|it| !it.is_empty()).map(|it| format!(": {it}")).unwrap_or_default();
+            let Entry { id, name, text, .. } = &fault.entry;
+            line(&if *id == 0 { format!("{text}.") } else { format!("The fault {name} ({text}) is active{effect}.") });
+            line(&format!("  To heal it: {command}"));
+        }
+        self.faults = faults;
+    }
+
+    /// Returns the name of a fault on a pod in the chain of causes. No change to the objects would help that pod.
+    fn fault_behind(&self, diagnosis: &Diagnosis) -> Option<&str> {
+        let namespace = &diagnosis.object.meta().namespace;
+        let objects = diagnosis
+            .chain
+            .iter()
+            .map(|link| &link.object)
+            .chain(diagnosis.explanation.evidence.iter().map(|it| &it.object));
+        let pods: Vec<&str> = objects.filter_map(|object| object.strip_prefix("pod/")).collect();
+        let mut faults = self.faults.iter().map(|(fault, _)| fault);
+        faults
+            .find(|fault| pods.iter().any(|pod| fault.hits_pod(namespace, pod)))
+            .map(|fault| fault.entry.name.as_str())
     }
 
     /// Prints all further fixes as unverified, for this reason.
@@ -81,7 +119,16 @@ impl<'a> Printer<'a> {
         if is_broken() {
             return;
         }
-        report.set_fixes(self.try_fixes(diagnosis).await, &command_line(self.context));
+        match self.fault_behind(diagnosis) {
+            Some(name) => report.blame_fault(name),
+            None => report.set_fixes(self.try_fixes(diagnosis).await, &command_line(self.context)),
+        }
+        report.faults.extend(self.faults.iter().map(|(fault, command)| InjectedFault {
+            name: fault.entry.name.clone(),
+            description: fault.entry.text.clone(),
+            victims: fault.entry.victims.clone(),
+            command: command.clone(),
+        }));
         if self.is_json {
             line(&serde_json::json!(report).to_string());
         } else {

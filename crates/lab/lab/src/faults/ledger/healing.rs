@@ -1,0 +1,250 @@
+//! Heals faults. A fault is healed once its effect is over and its members serve.
+
+use std::time::Duration;
+
+use anyhow::{Context, anyhow, bail, ensure};
+use squall_cluster::{Cluster, MemberName, ProcessState, Role, own_name};
+use squall_platform::time::Instant;
+use squall_referee::evidence::Receipt;
+
+use super::entry::{Entry, Mechanism};
+use super::listing::ActiveFault;
+use super::parts::Part;
+use super::{Ledger, POLL_INTERVAL, is_kept};
+use crate::faults::pods::writes::restore_all_images;
+
+/// How long a member may take to serve again, and the quorum to return.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a keeper may take to undo its own work.
+const KEEPER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// What to heal.
+#[derive(Debug, Clone, Copy)]
+pub enum Selection<'a> {
+    /// Everything.
+    All,
+    /// One entry.
+    Id(u64),
+    /// The faults or the part with this name, or a stopped or frozen member or node.
+    Name(&'a str),
+    /// These members, if they are stopped or frozen.
+    Members(&'a [MemberName]),
+}
+
+/// The result of healing one fault.
+pub struct Healed {
+    /// The fault before healing.
+    pub entry: Entry,
+    /// What the fault did, or why it is still in force.
+    pub effect: anyhow::Result<String>,
+    has_effect: bool,
+}
+
+impl Healed {
+    /// Returns a line for the user, or the error.
+    pub fn describe(&self) -> anyhow::Result<String> {
+        let Entry { id, name, text, .. } = &self.entry;
+        let about =
+            if *id == 0 && self.entry.mechanism == Mechanism::Signal { String::new() } else { format!(" ({text})") };
+        match &self.effect {
+            Ok(effect) if effect.is_empty() => Ok(format!("{name} healed{about}")),
+            Ok(effect) => Ok(format!("{name} healed{about}: {effect}")),
+            Err(error) => Err(anyhow!("healing {name}{about}: {error:#}")),
+        }
+    }
+}
+
+impl Selection<'_> {
+    fn includes_all_of(self, entry: &Entry) -> bool {
+        match self {
+            Self::All => true,
+            Self::Id(id) => entry.id == id,
+            Self::Name(name) => entry.name == name || entry.key == name,
+            Self::Members(_) => false,
+        }
+    }
+
+    fn includes(self, entry: &Entry, part: &Part) -> bool {
+        let is_of_node = |name: &str| {
+            matches!(part.member.role, Role::Kubelet | Role::Runtime) && name == format!("node-{}", part.member.index)
+        };
+        match self {
+            _ if self.includes_all_of(entry) => true,
+            Self::Name(name) => part.name == name || (part.state.is_some() && is_of_node(name)),
+            Self::Members(members) => part.state.is_some() && members.contains(&part.member),
+            Self::All | Self::Id(_) => false,
+        }
+    }
+}
+
+/// Heals faults, and continues if one of them cannot be healed.
+pub async fn heal(cluster: &mut Cluster, selection: Selection<'_>) -> anyhow::Result<Vec<Healed>> {
+    let mut healed = Ledger::lock(cluster.dir()).await?.heal(cluster, selection).await;
+    // These keepers have work of their own to undo, for which they need the lock.
+    let has_work = |entry: &Entry| !entry.is_armed() && (entry.is_on_pods() || entry.mechanism == Mechanism::Requests);
+    let start = Instant::now();
+    for Healed { entry, effect, .. } in healed.iter_mut().filter(|it| it.effect.is_ok() && has_work(&it.entry)) {
+        while is_kept(entry) && start.elapsed() < KEEPER_TIMEOUT {
+            tokio::time::sleep(POLL_INTERVAL).await;
+            entry.keeper = super::Log::read(cluster.dir())?.entries.get(&entry.id).and_then(|stored| stored.keeper);
+        }
+        if is_kept(entry) {
+            *effect = Err(anyhow!("a member that carries the fault does not respond; the fault ends when it does"));
+        }
+    }
+    Ok(healed)
+}
+
+impl Ledger {
+    pub(super) async fn heal(&mut self, cluster: &mut Cluster, selection: Selection<'_>) -> Vec<Healed> {
+        let mut results = Vec::new();
+        let mut revived = Vec::new();
+        // Stopped and frozen members come first, because only a member that runs can end its other faults.
+        for fault in self.list(cluster).await {
+            for part in fault.parts.iter().filter(|part| part.state.is_some() && selection.includes(&fault.entry, part))
+            {
+                if heal_part(cluster, &fault, part, &mut results).await {
+                    revived.push((fault.entry.clone(), part.member));
+                }
+            }
+        }
+        for (entry, member) in &revived {
+            if let Err(error) = wait_until_serving(cluster, &[*member]).await {
+                result_of(&mut results, entry).effect = Err(error);
+            }
+        }
+        for fault in self.list(cluster).await {
+            for part in fault.parts.iter().filter(|part| part.state.is_none() && selection.includes(&fault.entry, part))
+            {
+                heal_part(cluster, &fault, part, &mut results).await;
+            }
+            if selection.includes_all_of(&fault.entry) {
+                result_of(&mut results, &fault.entry);
+            }
+        }
+        for result in results.iter_mut().filter(|it| it.effect.is_ok() && selection.includes_all_of(&it.entry)) {
+            if let Err(error) = self.conclude(cluster, result).await {
+                result.effect = Err(error);
+            }
+        }
+        let left = self.list(cluster).await;
+        let is_whole = left.iter().all(|fault| fault.entry.is_armed());
+        let quorum = if is_whole && !results.is_empty() { wait_for_quorum(cluster).await } else { Ok(()) };
+        for result in results.iter_mut().filter(|result| result.effect.is_ok()) {
+            let fault =
+                left.iter().find(|fault| fault.entry.id == result.entry.id && fault.entry.name == result.entry.name);
+            match (fault.filter(|fault| selection.includes_all_of(&fault.entry)), &quorum) {
+                (Some(fault), _) => result.effect = Err(still_in_force(fault)),
+                (None, Err(error)) => result.effect = Err(anyhow!("{error:#}")),
+                (None, Ok(())) => {}
+            }
+        }
+        results
+    }
+
+    /// Records the effect of a fault whose parts are healed, and ends what has no parts.
+    async fn conclude(&mut self, cluster: &Cluster, result: &mut Healed) -> anyhow::Result<()> {
+        let entry = &result.entry;
+        if entry.is_armed() {
+            result.effect = Ok("it had not started".to_owned());
+            self.end(entry.id);
+            return Ok(());
+        }
+        if entry.mechanism == Mechanism::Images {
+            restore_all_images(&cluster.client()?, &entry.key).await.context("restoring the images")?;
+        }
+        let is_counted = matches!(entry.mechanism, Mechanism::Members | Mechanism::FatalToMembers);
+        let Ok(text) = &mut result.effect else { return Ok(()) };
+        if is_counted && !result.has_effect && !text.is_empty() {
+            *text = format!("no effect: {text}");
+        }
+        // The keeper of any other fault knows its effect, and adds it.
+        match entry.mechanism {
+            _ if is_counted && !text.is_empty() => {
+                let receipt = Receipt { took_effect: result.has_effect, failed: false, text: text.clone() };
+                self.change(entry.id, |entry| entry.receipt = Some(receipt));
+            }
+            Mechanism::Pods | Mechanism::Images | Mechanism::Requests => self.end(entry.id),
+            Mechanism::Signal | Mechanism::Members | Mechanism::FatalToMembers => {}
+        }
+        Ok(())
+    }
+}
+
+/// Heals one part, adds its effect to the result of its fault, and returns whether that succeeded.
+async fn heal_part(cluster: &mut Cluster, fault: &ActiveFault, part: &Part, results: &mut Vec<Healed>) -> bool {
+    let healed = part.heal(cluster).await.with_context(|| format!("{} ({})", part.member, part.text));
+    let result = result_of(results, &fault.entry);
+    match (healed, &mut result.effect) {
+        (Err(error), effect) => {
+            *effect = Err(error);
+            return false;
+        }
+        (Ok(effect), Ok(text)) if !effect.text.is_empty() => {
+            text.push_str(if text.is_empty() { "" } else { "; " });
+            text.push_str(&fault.about(part, &effect.text));
+            result.has_effect |= effect.has_effect;
+        }
+        (Ok(_), _) => {}
+    }
+    true
+}
+
+fn result_of<'a>(results: &'a mut Vec<Healed>, entry: &Entry) -> &'a mut Healed {
+    let known = results.iter().position(|result| result.entry.id == entry.id && result.entry.name == entry.name);
+    let index = known.unwrap_or(results.len());
+    if known.is_none() {
+        results.push(Healed { entry: entry.clone(), effect: Ok(String::new()), has_effect: false });
+    }
+    &mut results[index]
+}
+
+fn still_in_force(fault: &ActiveFault) -> anyhow::Error {
+    match fault.entry.members.first().filter(|_| fault.parts.is_empty()) {
+        Some(member) => {
+            anyhow!("{member} is frozen or does not respond; run \"{} fault heal {member}\" first", own_name())
+        }
+        None => anyhow!("it is still in force: {}", fault.effect()),
+    }
+}
+
+/// Waits until members that were started or resumed respond to requests. An apiserver may still lack a quorum.
+pub(super) async fn wait_until_serving(cluster: &Cluster, members: &[MemberName]) -> anyhow::Result<()> {
+    let client = cluster.client()?.with_deadline(REQUEST_TIMEOUT);
+    let start = Instant::now();
+    // A node inside the multi-node kubelet serves once it has been started.
+    for member in members.iter().copied().filter(|member| cluster.members().contains(member)) {
+        let ask = async || {
+            tokio::time::timeout(REQUEST_TIMEOUT, cluster.switch(member)?.list()).await??;
+            if member.role == Role::Apiserver {
+                client.member_status(&cluster.apiserver_url(member.index)).await?;
+            }
+            anyhow::Ok(())
+        };
+        while let Err(error) = ask().await {
+            let log = || format!("see \"{} cluster logs {member}\"", own_name());
+            ensure!(cluster.state(member).0 != ProcessState::Stopped, "{member} has exited again; {}", log());
+            ensure!(start.elapsed() < RECOVERY_TIMEOUT, "{member} does not serve: {error:#}; {}", log());
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    Ok(())
+}
+
+/// Waits until each apiserver is in the quorum.
+async fn wait_for_quorum(cluster: &Cluster) -> anyhow::Result<()> {
+    let client = cluster.client()?.with_deadline(REQUEST_TIMEOUT);
+    let start = Instant::now();
+    let is_voter =
+        |member: &MemberName| member.role == Role::Apiserver && cluster.in_transit() != Some(member.to_string());
+    for member in cluster.members().into_iter().filter(is_voter) {
+        while !client.member_status(&cluster.apiserver_url(member.index)).await.is_ok_and(|status| status.ready) {
+            if start.elapsed() >= RECOVERY_TIMEOUT || cluster.state(member).0 != ProcessState::Running {
+                bail!("{member} has not joined a quorum; see \"{} cluster logs {member}\"", own_name());
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,113 @@
+//! Joins the entries of the ledger with the parts that the cluster shows.
+
+use serde_json::{Value, json};
+use squall_cluster::{MemberName, Role};
+use squall_referee::evidence::Harm;
+
+use super::entry::{Entry, Mechanism, Observed};
+use super::parts::{LINKS, Part, base_name};
+
+/// A fault that is armed or in force.
+#[derive(Debug, Clone)]
+pub struct ActiveFault {
+    /// The fault's entry. Its ID is 0 if Squall did not cause the fault, as when a member has crashed.
+    pub entry: Entry,
+    /// What the cluster shows of it.
+    pub parts: Vec<Part>,
+}
+
+/// Returns the faults in the order of their IDs, and then the parts that no fault explains.
+pub(super) fn list(observed: &Observed<'_>) -> Vec<ActiveFault> {
+    let with_parts =
+        |entry: &Entry| ActiveFault { entry: entry.clone(), parts: observed.parts_of(entry).cloned().collect() };
+    let mut faults: Vec<ActiveFault> = observed.open.iter().map(with_parts).collect();
+    for part in observed.parts.iter().filter(|part| observed.owner(part).is_none()) {
+        let name = base_name(&part.name);
+        match faults.iter_mut().find(|known| known.entry.id == 0 && known.entry.name == name) {
+            Some(known) => known.parts.push(part.clone()),
+            None => faults.push(ActiveFault { entry: unexplained(part), parts: vec![part.clone()] }),
+        }
+    }
+    faults
+}
+
+fn unexplained(part: &Part) -> Entry {
+    let (mechanism, text) = match (part.state, part.is_on_pods) {
+        (Some(_), _) => (Mechanism::Signal, format!("{}: {}", part.member, part.text)),
+        (None, true) => (Mechanism::Pods, part.text.clone()),
+        (None, false) => (Mechanism::Members, part.text.clone()),
+    };
+    let (name, key) = (base_name(&part.name).to_owned(), part.name.clone());
+    Entry { name, key, text, mechanism, from: Some(0), ..Entry::default() }
+}
+
+impl ActiveFault {
+    /// Says what the fault does now, such as `apiserver-0 is frozen` or `12 bytes held back`.
+    #[must_use]
+    pub fn effect(&self) -> String {
+        let Entry { id, trigger, victims, .. } = &self.entry;
+        if self.entry.is_armed() {
+            return format!("starts {}", trigger.as_deref().unwrap_or("now"));
+        }
+        let describe = |part: &Part| match part.state {
+            Some(_) if *id == 0 => "not caused by Squall".to_owned(),
+            Some(_) => format!("{} is {}", part.member, part.text),
+            None => self.about(part, &part.receipt),
+        };
+        let pods = match &victims[..] {
+            _ if !self.entry.is_on_pods() => String::new(),
+            [] => "no pod matches yet".to_owned(),
+            [pod] => pod.clone(),
+            [pod, others @ ..] => format!("{pod} and {} more", others.len()),
+        };
+        let texts = std::iter::once(pods).chain(self.parts.iter().map(describe));
+        Vec::from_iter(texts.filter(|text| !text.is_empty())).join("; ")
+    }
+
+    /// Prefixes a text with the link or the member that it is about.
+    pub(super) fn about(&self, part: &Part, text: &str) -> String {
+        match &part.link {
+            _ if part.state.is_some() || part.is_on_pods => text.to_owned(),
+            Some(_) if self.parts.len() == 1 => text.to_owned(),
+            Some(link) => format!("{}: {text}", crate::faults::links::describe_ends(link)),
+            None => format!("{}: {text}", part.member),
+        }
+    }
+
+    /// Returns whether the fault has hit a pod itself.
+    #[must_use]
+    pub fn hits_pod(&self, namespace: &str, pod: &str) -> bool {
+        self.entry.harm.aims_at(namespace, Some(pod))
+    }
+
+    /// Returns whether the fault stops, freezes or cuts off a node.
+    #[must_use]
+    pub fn hits_node(&self, node: &str) -> bool {
+        !matches!(self.entry.harm, Harm::StaleEndpoints(_))
+            && self.entry.harm.nodes().is_some_and(|all| all.contains(node))
+    }
+
+    /// Returns the rows of `fault list -o json`: one for each part, or one for a fault that is on pods or has no parts.
+    #[must_use]
+    pub fn to_json(&self) -> Vec<Value> {
+        let entry = &self.entry;
+        let mut parts = self.parts.clone();
+        if parts.is_empty() {
+            let runtime = entry.is_on_pods().then_some(MemberName { role: Role::Runtime, index: 0 });
+            let member = entry.members.first().copied().or(runtime).unwrap_or(LINKS);
+            parts.push(Part::named(entry.key.clone(), member, &entry.text));
+        }
+        if entry.is_on_pods() {
+            let receipts = parts.iter().map(|part| part.receipt.as_str()).filter(|receipt| !receipt.is_empty());
+            parts = vec![Part { receipt: Vec::from_iter(receipts).join("; "), ..parts[0].clone() }];
+        }
+        let row = |Part { name, member, text, receipt, .. }| {
+            json!({
+                "name": name, "member": member, "text": text, "receipt": receipt,
+                "id": Some(entry.id).filter(|id| *id != 0), "fault": entry.name, "victims": entry.victims,
+                "armed": entry.is_armed(),
+            })
+        };
+        parts.into_iter().map(row).collect()
+    }
+}

@@ -1,0 +1,177 @@
+//! The ledger of the faults that users inject by hand. `squall fault`, `squall cluster` and the web UI change faults only
+//! while they hold its lock, and `why` and `chaos judge` read it.
+//!
+//! An entry is written before its fault is injected, and ends once the cluster no longer shows the fault. A command can
+//! therefore be killed at any point, and a member can be restarted in any way.
+//!
+//! - `entry` defines an entry, and when it is over. `log` stores the entries.
+//! - `parts` asks the cluster what is broken, and `listing` joins that with the entries.
+//! - `trigger` waits until an armed fault is due, `injection` injects it, and `healing` ends it.
+
+mod entry;
+mod healing;
+mod injection;
+mod listing;
+mod log;
+mod parts;
+mod trigger;
+
+use std::fs::File;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use rustix::fs::{FlockOperation, flock};
+use squall_cluster::{Cluster, Lifetime, ProcessState};
+use squall_platform::time::{self, Instant};
+
+pub use entry::{Entry, Mechanism};
+pub use healing::{Healed, Selection, heal};
+pub use injection::resolve_victims;
+pub use listing::ActiveFault;
+pub use log::Log;
+pub use parts::Part;
+pub use trigger::ArmedTrigger;
+
+use entry::Observed;
+
+/// How long to wait for the lock. This is longer than any injection or healing takes.
+const LOCK_TIMEOUT: Duration = Duration::from_secs(90);
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+/// The locked ledger of a cluster.
+pub struct Ledger {
+    dir: PathBuf,
+    log: Log,
+    /// The first error in writing. It must not keep a cluster on a full disk from being healed or stopped.
+    unsaved: Option<anyhow::Error>,
+    _lock: File,
+}
+
+/// Returns the faults that are armed or in force. Also brings the ledger up to date, unless another command has it.
+pub async fn active_faults(cluster: &Cluster) -> Vec<ActiveFault> {
+    // The commands that change faults report an unreadable ledger. Without it, the parts are still true.
+    let open = Log::read(cluster.dir()).unwrap_or_default().open();
+    let (parts, members) = (parts::observe(cluster).await, cluster.members());
+    let observed = Observed { open: &open, parts: &parts, members: &members };
+    let is_current = |entry: &Entry| {
+        !is_overdue(entry) && observed.remaining(entry, is_kept(entry)).is_some_and(|left| left == entry.members)
+    };
+    if !open.iter().all(is_current)
+        && let Ok(Some(mut ledger)) = Ledger::try_lock(cluster.dir())
+    {
+        ledger.update(cluster).await;
+        return ledger.list(cluster).await;
+    }
+    // The command that has the lock may be about to inject a fault, or to end its entry.
+    let open = Vec::from_iter(open.iter().filter(|entry| observed.remaining(entry, is_kept(entry)).is_some()).cloned());
+    listing::list(&Observed { open: &open, parts: &parts, members: &members })
+}
+
+impl Ledger {
+    /// Waits for the lock, and reads the ledger.
+    pub async fn lock(cluster_dir: &Path) -> anyhow::Result<Self> {
+        let start = Instant::now();
+        while start.elapsed() < LOCK_TIMEOUT {
+            if let Some(ledger) = Self::try_lock(cluster_dir)? {
+                return Ok(ledger);
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+        bail!(
+            "another command has been changing the faults of this cluster for {LOCK_TIMEOUT:?}; end it, and try again"
+        )
+    }
+
+    /// The lock is on the directory of the file, so that it also works on a full or read-only disk.
+    fn try_lock(cluster_dir: &Path) -> anyhow::Result<Option<Self>> {
+        let logs = cluster_dir.join("logs");
+        let operation = || format!("locking {}", logs.display());
+        let lock = File::open(&logs).with_context(operation)?;
+        match flock(&lock, FlockOperation::NonBlockingLockExclusive) {
+            Err(rustix::io::Errno::WOULDBLOCK) => return Ok(None),
+            locked => locked.with_context(operation)?,
+        }
+        Ok(Some(Self { dir: cluster_dir.to_owned(), log: Log::read(cluster_dir)?, unsaved: None, _lock: lock }))
+    }
+
+    /// Returns an entry, unless it has ended.
+    #[must_use]
+    pub fn open_entry(&self, id: u64) -> Option<&Entry> {
+        self.log.entries.get(&id).filter(|entry| entry.to.is_none())
+    }
+
+    /// Fails if a change could not be written.
+    pub fn check_saved(&mut self) -> anyhow::Result<()> {
+        self.unsaved.take().map_or(Ok(()), Err)
+    }
+
+    /// Ends the entries of faults that are over, and heals those that are overdue because their keeper was killed.
+    pub async fn update(&mut self, cluster: &Cluster) {
+        if self.log.open().is_empty() {
+            return;
+        }
+        self.list(cluster).await;
+        for entry in self.log.open().iter().filter(|entry| is_overdue(entry)) {
+            if let Ok(mut cluster) = Cluster::open(cluster.dir(), Lifetime::Detached) {
+                // A fault that cannot be healed stays listed.
+                self.heal(&mut cluster, Selection::Id(entry.id)).await;
+            }
+        }
+    }
+
+    /// Ends the entries of faults that are over, and returns the other faults.
+    async fn list(&mut self, cluster: &Cluster) -> Vec<ActiveFault> {
+        let (open, parts, members) = (self.log.open(), parts::observe(cluster).await, cluster.members());
+        let observed = Observed { open: &open, parts: &parts, members: &members };
+        for entry in &open {
+            match observed.remaining(entry, is_kept(entry)) {
+                None => self.end(entry.id),
+                Some(members) if members != entry.members => self.change(entry.id, |entry| entry.members = members),
+                Some(_) => {}
+            }
+        }
+        listing::list(&Observed { open: &self.log.open(), ..observed })
+    }
+
+    /// Ends the faults of a cluster that is about to stop.
+    pub fn end_all(&mut self) {
+        for entry in self.log.open().iter().filter(|entry| entry.mechanism != Mechanism::Images || entry.is_armed()) {
+            self.end(entry.id);
+        }
+    }
+
+    /// Ends an entry, unless it has ended before.
+    pub fn end(&mut self, id: u64) {
+        self.change(id, |entry| entry.to = entry.to.or_else(|| Some(now())));
+    }
+
+    /// Changes an entry.
+    pub fn change(&mut self, id: u64, change: impl FnOnce(&mut Entry)) {
+        if let Some(mut entry) = self.log.entries.get(&id).cloned() {
+            change(&mut entry);
+            self.save(entry);
+        }
+    }
+
+    fn save(&mut self, entry: Entry) {
+        if let Err(error) = Log::append(&self.dir, &entry) {
+            self.unsaved.get_or_insert(error);
+        }
+        self.log.entries.insert(entry.id, entry);
+    }
+}
+
+fn is_kept(entry: &Entry) -> bool {
+    entry.keeper.is_some_and(|keeper| keeper.state() != ProcessState::Stopped)
+}
+
+/// Returns whether a fault should have been healed, and no process is left to do that.
+#[must_use]
+pub fn is_overdue(entry: &Entry) -> bool {
+    entry.until.is_some_and(|until| until <= now()) && !is_kept(entry)
+}
+
+fn now() -> i64 {
+    time::now().as_millisecond()
+}
