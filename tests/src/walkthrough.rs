@@ -7,6 +7,7 @@ use std::os::unix::fs::{PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
+use regex::Regex;
 use tokio::process::Command;
 
 use crate::page::Page;
@@ -88,8 +89,10 @@ pub async fn check_page(page: &str, user: Option<u32>) {
 
 async fn check_output(mut command: Command, expected: &str) -> Result<(), String> {
     let output = command.output().await.unwrap();
-    let expected = masked(expected).unwrap();
-    let printed = masked(&String::from_utf8_lossy(&output.stdout)).unwrap();
+    // Who leads, and how requests are shared, is a matter of chance.
+    let by_chance = Regex::new(r"(?m)^ *[0-9]+( served by)|-[0-9]( is not running)").unwrap();
+    let mask = |text: &str| masked(&by_chance.replace_all(text, "$1$2")).unwrap();
+    let (expected, printed) = (mask(expected), mask(&String::from_utf8_lossy(&output.stdout)));
     let must_succeed = !expected.contains("Unable to connect");
     let matches = lines_match(&Vec::from_iter(expected.lines()), &Vec::from_iter(printed.lines()));
     holds(matches && output.status.success() == must_succeed, format!("{}: {printed}", output.status))
