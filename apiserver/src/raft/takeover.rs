@@ -79,7 +79,7 @@ async fn take_over_from(member: Member, vote: Vote) {
     if metrics.vote != vote {
         return;
     }
-    tracing::info!(leader, %address, "the leader's process has exited; starting an election");
+    tracing::info!(leader = %address, "the leader's process has exited; starting an election");
     if let Err(error) = member.raft().handle_transfer_leader(TransferLeaderRequest::new(vote, status.id, None)).await {
         tracing::debug!(%error, "failed to start an election");
     }

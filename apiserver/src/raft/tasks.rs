@@ -66,8 +66,8 @@ pub async fn report_leader_changes(raft: Raft, changes: Counter) {
             let term = now.vote.leader_id.term;
             let address = now.membership_config.membership().get_node(&leader).map(|node| node.addr.as_str());
             match leader == now.id {
-                true => tracing::info!(term, id = leader, "this apiserver is now the Raft leader"),
-                false => tracing::info!(term, leader_id = leader, address, "following the Raft leader"),
+                true => tracing::info!(term, "this apiserver is now the Raft leader"),
+                false => tracing::info!(term, leader = address, "following the Raft leader"),
             }
         }
         if metrics.changed().await.is_err() {

@@ -251,9 +251,8 @@ fn files_with(dir: &str, text: &str) -> BTreeSet<String> {
 /// Returns the module names in the `Name => module,` lines of a file.
 fn listed_modules(path: &str) -> BTreeSet<String> {
     let page = text(path);
-    let lines = page.lines().filter_map(|line| line.strip_prefix("    ")?.split_once(" => "));
-    let is_name = |(name, _): &(&str, &str)| name.chars().all(char::is_alphanumeric);
-    lines.filter(is_name).map(|(_, module)| module.trim_end_matches(',').to_owned()).collect()
+    let list = page.lines().skip_while(|line| !line.ends_with("s! {")).skip(1).take_while(|line| *line != "}");
+    list.filter_map(|line| line.trim_end_matches(',').rsplit(' ').next()).map(str::to_owned).collect()
 }
 
 #[test]

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use maud::{Markup, html};
 
-use super::series::{Mark, Point, Timeline};
 use crate::runner::Record;
+use crate::runner::timeline::{Mark, Point, Timeline};
 use squall_referee::evidence::{ArmRecord, Lane, LeaderRole};
 
 /// The number of colors for versions.
@@ -25,7 +25,7 @@ const MAX_POD_TICKS: usize = 6;
 
 /// Returns the image versions that occur in any arm, so that a version has the same color in every chart.
 pub fn versions(record: &Record) -> Vec<String> {
-    let points = record.arms.iter().flat_map(|arm| Timeline::of(record, arm.namespace()).points);
+    let points = record.arms.iter().flat_map(|arm| record.timeline(arm.namespace()).points);
     let all: BTreeSet<String> = points.flat_map(|point| point.ready.into_keys()).collect();
     all.into_iter().collect()
 }
@@ -44,7 +44,7 @@ pub struct Chart<'a> {
 impl<'a> Chart<'a> {
     /// Collects the data of one arm.
     pub fn new(record: &'a Record, arm: &'a ArmRecord) -> Self {
-        let Timeline { points, marks } = Timeline::of(record, arm.namespace());
+        let Timeline { points, marks } = record.timeline(arm.namespace());
         let ready = points.iter().map(|point| point.ready.values().sum::<usize>());
         let available = points.iter().map(|point| usize::try_from(point.available).unwrap_or(0));
         let max_pods = ready.chain(available).max().unwrap_or(0).max(1);

@@ -6,12 +6,10 @@
 //! - [`junit`] formats runs for CI systems.
 //! - [`Summary`] is the stored result of one run. The HTML and JUnit reports combine many summaries.
 //! - [`updates`] compares `rolling-update` with a Deployment.
-//! - [`series`] computes the pod counts over time.
 
 mod chart;
 pub mod html;
 pub mod junit;
-pub mod series;
 mod summary;
 pub mod text;
 pub mod updates;

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::series::{self, Timeline};
 use super::updates::{side_by_side, updates};
+use crate::runner::timeline;
 use crate::runner::{ProgramLog, Record};
 use squall_referee::evidence::ArmRecord;
 
@@ -62,12 +62,13 @@ fn headline(record: &Record) -> String {
 }
 
 fn arm_lines(record: &Record, arm: &ArmRecord) -> Vec<String> {
-    let points = Timeline::of(record, arm.namespace()).points;
+    let points = record.timeline(arm.namespace()).points;
     let mut lines = vec![arm.name.clone()];
     let versions: BTreeSet<&String> = points.iter().flat_map(|point| point.ready.keys()).collect();
     for version in versions {
-        let cells =
-            columns(record.duration, |time| digit(series::at(&points, time).ready.get(version).copied().unwrap_or(0)));
+        let cells = columns(record.duration, |time| {
+            digit(timeline::at(&points, time).ready.get(version).copied().unwrap_or(0))
+        });
         lines.push(row(&format!("{version} ready"), &cells));
     }
     lines.push(row("clients", &columns(record.duration, |time| client_cell(record, arm, time))));
@@ -220,14 +221,14 @@ mod tests {
 
     #[test]
     fn series_at_returns_latest_point_before_time() {
-        let point = |at, active| series::Point {
+        let point = |at, active| timeline::Point {
             at: Duration::from_secs(at),
             ready: std::collections::BTreeMap::new(),
             active,
             available: 0,
         };
         let points = [point(0, 1), point(5, 2)];
-        let active = [0, 4, 5, 9].map(|second| series::at(&points, Duration::from_secs(second)).active);
+        let active = [0, 4, 5, 9].map(|second| timeline::at(&points, Duration::from_secs(second)).active);
         assert_eq!(active, [1, 1, 2, 2]);
     }
 }

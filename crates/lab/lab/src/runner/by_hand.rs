@@ -18,8 +18,8 @@ use super::differences::Differences;
 use super::lanes::observe_controllers;
 use super::options::{Backend, FAST_TIMING_DIVISOR};
 use super::record::Record;
+use super::timeline::Timeline;
 use crate::faults::ledger::{Log, active_faults};
-use crate::report::series::Timeline;
 
 /// A cluster has settled once it has run for this long without a fault and without a change.
 const QUIET_TIME: Duration = Duration::from_secs(3);
@@ -193,6 +193,7 @@ impl Reader {
     fn new(start: World, time_divisor: u32) -> Self {
         let mut lanes = Vec::new();
         observe_controllers(&mut lanes, &start, Duration::ZERO);
+        let losses = start.pods().next().is_none().then(ServiceLosses::default);
         Self {
             judge: Judge::new(start.clone(), time_divisor),
             dips: DipFinder::new(&start),
@@ -201,7 +202,7 @@ impl Reader {
             timelines: BTreeMap::new(),
             with_pods: start.pods().map(|pod| pod.metadata.namespace.clone()).collect(),
             last_change: None,
-            losses: start.pods().next().is_none().then(ServiceLosses::default),
+            losses,
             deletions: BTreeMap::new(),
             start,
         }

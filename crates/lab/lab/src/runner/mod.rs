@@ -17,7 +17,7 @@
 //! - `lanes` records who the leaders are over time.
 //! - `cpu` measures CPU contention.
 //! - `losses` finds the pods that failed requests.
-//! - `view` provides live snapshots of the run.
+//! - `view` provides live snapshots of the run, and [`timeline`] its pod counts over time.
 //! - `blocked` detects a rollout that cannot finish, and `failed_start` a real program that cannot start.
 //! - `promotion` ends the pauses of an Argo Rollout.
 //! - `diagnosis` explains why a condition does not hold.
@@ -57,6 +57,7 @@ mod record;
 mod run;
 mod simulation;
 mod state;
+pub mod timeline;
 mod view;
 mod wakeups;
 mod writes;

@@ -13,9 +13,9 @@ use squall_cluster::{ProcessImages, TimingProfile};
 use super::losses::{ProgramLine, ProgramLog};
 use super::options::Backend;
 use super::record::{Note, NoteKind, Record};
+use super::timeline::{Mark, Point, Timeline};
 use super::view::{VersionPods, View};
 use super::writes::Write;
-use crate::report::series::{Mark, Point, Timeline};
 use crate::scenario::{Arm, ClusterConfig, Expectation, Images, Scenario, Step};
 use crate::wire::{Wire, encode, wire_enum, wire_json, wire_struct};
 

@@ -16,8 +16,8 @@ use squall_referee::verdict::Verdict;
 
 use super::losses::{LostConnections, ProgramLog};
 use super::options::Backend;
+use super::timeline::Timeline;
 use super::writes::Write;
-use crate::report::series::Timeline;
 use crate::wire::Wire;
 
 /// The result of running a scenario.
@@ -128,6 +128,16 @@ pub enum NoteKind {
 }
 
 impl Record {
+    /// Returns the timeline of a namespace.
+    #[must_use]
+    pub fn timeline(&self, namespace: &str) -> Timeline {
+        self.timelines.get(namespace).cloned().unwrap_or_else(|| {
+            let mut timeline = Timeline::new(&self.history.start, namespace);
+            self.history.walk(|step| timeline.observe(&step, namespace));
+            timeline
+        })
+    }
+
     /// Computes [`Self::history_hash`].
     #[must_use]
     pub fn with_history_hash(self) -> Self {

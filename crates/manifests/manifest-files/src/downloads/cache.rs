@@ -13,7 +13,6 @@ use anyhow::Context;
 use ring::digest::{SHA256, digest};
 use squall_collections::Order;
 
-use super::Item;
 use crate::user_cache::user_cache;
 
 const FORMAT_VERSION: u32 = 1;
@@ -22,10 +21,10 @@ const MAX_ENTRIES: usize = 2_000;
 /// The maximum size of the cache.
 const MAX_BYTES: u64 = 1 << 30;
 
-/// Returns an entry that was stored at most `max_age` ago.
-pub fn read(item: &Item, max_age: Duration) -> Option<Vec<u8>> {
-    let path = path_of(&item.key).filter(|path| path.exists());
-    let path = path.or_else(|| file_for("", item.unversioned_key.as_ref().unwrap_or(&item.key)))?;
+/// Returns an entry that was stored at most `max_age` ago. An entry without a version may have had another key.
+pub fn read(key: &str, unversioned_key: Option<&str>, max_age: Duration) -> Option<Vec<u8>> {
+    let path = path_of(key).filter(|path| path.exists());
+    let path = path.or_else(|| file_for("", unversioned_key.unwrap_or(key)))?;
     let file = File::open(&path).ok()?;
     let age = file.metadata().ok()?.modified().ok()?.elapsed().unwrap_or_default();
     // A cache that is read-only is still of use.

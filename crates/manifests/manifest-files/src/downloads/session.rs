@@ -97,7 +97,9 @@ impl Downloads {
         let load = async {
             let permission = self.permit(&item.source, is_offline);
             let max_age = if item.is_pinned || permission.is_err() { Duration::MAX } else { UNPINNED_LIFETIME };
-            if let Some(bytes) = cache::read(&item, max_age).filter(|bytes| check(bytes).is_ok()) {
+            if let Some(bytes) =
+                cache::read(&item.key, item.unversioned_key.as_deref(), max_age).filter(|bytes| check(bytes).is_ok())
+            {
                 return Ok(bytes.into());
             }
             permission?;

@@ -33,6 +33,7 @@ mod arms;
 mod assumptions;
 mod batch;
 mod clients;
+mod identity;
 mod images;
 mod measurement;
 mod neighbors;

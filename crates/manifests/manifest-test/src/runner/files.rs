@@ -43,24 +43,6 @@ impl Removals {
 }
 
 impl Plan {
-    /// Returns an encoding of everything in the plan.
-    pub(super) fn identity(&self) -> Vec<u8> {
-        let Self { scenario, check, setup, runs_images, rate, files, real_secrets, workloads, clients, namespace_arms } =
-            self;
-        let rest = serde_json::json!([
-            check.name(),
-            setup,
-            runs_images,
-            rate,
-            files,
-            real_secrets,
-            workloads,
-            clients,
-            namespace_arms
-        ]);
-        [squall_lab::wire::encode(scenario), rest.to_string().into_bytes()].concat()
-    }
-
     /// Writes the files that the commands of this plan use. The files and any new directories are readable only by
     /// their owner. An existing file or link is replaced, and never written through.
     ///

@@ -156,14 +156,12 @@ impl Ledger {
         }
         let is_counted = matches!(entry.mechanism, Mechanism::Members | Mechanism::FatalToMembers);
         let Ok(text) = &mut result.effect else { return Ok(()) };
-        if is_counted && !result.has_effect && !text.is_empty() {
-            *text = format!("no effect: {text}");
-        }
         // The keeper of any other fault knows its effect, and adds it.
         match entry.mechanism {
             _ if is_counted && !text.is_empty() => {
                 let receipt = Receipt { took_effect: result.has_effect, failed: false, text: text.clone() };
                 self.change(entry.id, |entry| entry.receipt = Some(receipt));
+                text.insert_str(0, if result.has_effect { "" } else { "no effect: " });
             }
             Mechanism::Pods | Mechanism::Images | Mechanism::Requests => self.end(entry.id),
             Mechanism::Signal | Mechanism::Members | Mechanism::FatalToMembers => {}

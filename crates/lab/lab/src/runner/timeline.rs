@@ -8,8 +8,6 @@ use squall_api::names::image::NameParts;
 
 use squall_referee::history::{Subject, Transition, World};
 
-use crate::runner::Record;
-
 /// The number of time slots in a long timeline.
 const SLOTS: usize = 1_000;
 
@@ -47,16 +45,6 @@ pub struct Timeline {
 }
 
 impl Timeline {
-    /// Returns the timeline of a namespace in a run.
-    #[must_use]
-    pub fn of(record: &Record, namespace: &str) -> Self {
-        record.timelines.get(namespace).cloned().unwrap_or_else(|| {
-            let mut timeline = Self::new(&record.history.start, namespace);
-            record.history.walk(|step| timeline.observe(&step, namespace));
-            timeline
-        })
-    }
-
     /// Starts at a state.
     #[must_use]
     pub fn new(start: &World, namespace: &str) -> Self {
