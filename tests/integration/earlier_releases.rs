@@ -23,6 +23,8 @@ struct Release {
     /// The names of the cluster directory and the snapshot file.
     dir: &'static str,
     snapshot: &'static str,
+    /// A Deployment that the release has rolled out.
+    deployment: &'static str,
     /// Queries and their expected output.
     queries: &'static [(&'static str, &'static str)],
     /// Workloads that the release stored but did not run.
@@ -40,6 +42,7 @@ const B4FD6EA: Release = Release {
     name: "b4fd6ea",
     dir: "squall-b4fd6ea",
     snapshot: "b4fd6ea.snapshot",
+    deployment: "web",
     queries: &[
         ("get cm settings -o jsonpath={.data.a}", "40"),
         ("get cm settings -o jsonpath={.metadata.annotations.note}", "über, 한글, \u{1f600}"),
@@ -71,6 +74,7 @@ const COMMIT_5881AA6: Release = Release {
     name: "5881aa6",
     dir: "c",
     snapshot: "old.snapshot",
+    deployment: "web",
     queries: &[
         ("get cm settings -o jsonpath={.data.a}", "30"),
         ("get deployment web -o jsonpath={.metadata.name}", "web"),
@@ -82,6 +86,7 @@ const COMMIT_7C5FFF9: Release = Release {
     name: "7c5fff9",
     dir: "squall-7c5fff9",
     snapshot: "7c5fff9.snapshot",
+    deployment: "web",
     queries: &[
         ("get cm settings -o jsonpath={.data.a}", "3"),
         ("get deployment web -o jsonpath={.spec.template.spec.containers[0].image}", "luksa/kubia:v1"),
@@ -95,6 +100,7 @@ const COMMIT_3031791: Release = Release {
     name: "3031791",
     dir: "squall-3031791",
     snapshot: "3031791.snapshot",
+    deployment: "tool",
     queries: &[
         ("get cm settings -o jsonpath={.data.a}", "3"),
         ("get cm settings --at 113 -o jsonpath={.data.a}", "2"),
@@ -121,7 +127,7 @@ impl Release {
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
             assert_eq!(&found, expected, "{}: {query}", self.name);
         }
-        ctl.succeed(&format!("rollout status deployment web {namespace}")).await.unwrap();
+        ctl.succeed(&format!("rollout status deployment {} {namespace}", self.deployment)).await.unwrap();
         for NewlyRunning { wait, query, expected } in self.newly_running {
             ctl.succeed(&format!("{wait} {namespace}")).await.unwrap();
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;

@@ -97,6 +97,11 @@ pub fn cluster_behind(global: &Global) -> Option<PathBuf> {
     homes.chain(default_dir().ok()).find(|dir| describes(&target, dir))
 }
 
+/// Returns whether a command for processes selects this directory without a flag.
+pub fn is_default(dir: &Path) -> bool {
+    default_dir().is_ok_and(|default| is_same_path(&default, dir))
+}
+
 /// Returns the first file in `KUBECONFIG`, unless the variable names the cluster in `dir`.
 pub fn other_kubeconfig(dir: &Path) -> Option<PathBuf> {
     let listed = kubeconfig::from_environment();

@@ -69,8 +69,15 @@ async fn probe(lab: &Lab) -> Result<BTreeSet<String>> {
 
 async fn compare(lab: &Lab, ctl: &Ctl) -> Result<()> {
     let rows = listed(ctl).await?;
-    ensure!(rows.iter().all(|row| !row["fault"].to_string().contains("timed")), "a timed fault lasts: {rows:?}");
     let observed = probe(lab).await?;
+    // A frozen member ends its fault only when it resumes.
+    let may_last = |row: &Value| {
+        row["name"] != row["member"] && observed.contains(&format!("{} frozen", row["member"].as_str().unwrap()))
+    };
+    ensure!(
+        rows.iter().all(|row| !row["fault"].to_string().contains("timed") || may_last(row)),
+        "a timed fault lasts: {rows:?}"
+    );
     let describe = |row: &Value| match (row["member"].as_str().unwrap(), row["text"].as_str().unwrap()) {
         (member, text) if row["name"] == member => format!("{member} {text}"),
         ("links-0", _) => "cut".to_owned(),

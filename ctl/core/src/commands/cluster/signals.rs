@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use squall_cluster::{MemberName, ProcessState, own_name};
-use squall_lab::faults::ledger::{self, Selection, active_faults};
+use squall_lab::faults::ledger::{Selection, active_faults};
 use squall_lab::faults::{Fault, Restart, Target, Victim};
 
 use crate::cli::{FaultFlags, MemberArgs};
@@ -56,7 +56,7 @@ pub async fn send(signal: Signal, args: &MemberArgs, dir: &Path, namespace: Opti
         failures.extend(fault::inject(&[fault], FaultFlags::default(), dir, namespace).await.err());
     }
     if !to_heal.is_empty() {
-        let healed = ledger::heal(&mut super::open(dir)?, Selection::Members(&to_heal)).await?;
+        let healed = fault::heal_selection(dir, Selection::Members(&to_heal)).await?;
         failures.extend(healed.iter().filter_map(|healed| healed.describe().err()).map(Failure::from));
         to_heal.iter().filter(|_| failures.is_empty()).for_each(|member| report(member));
     }

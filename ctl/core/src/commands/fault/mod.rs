@@ -94,7 +94,7 @@ async fn list(args: &FaultListArgs, dir: &Path) -> Result<(), Failure> {
 }
 
 async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
-    let healed = ledger::heal(&mut open(dir)?, args.name.as_deref().map_or(Selection::All, Selection::Name)).await?;
+    let healed = heal_selection(dir, args.name.as_deref().map_or(Selection::All, Selection::Name)).await?;
     if healed.is_empty()
         && let Some(name) = &args.name
     {
@@ -105,6 +105,16 @@ async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
     }
     let report = |healed: Healed| healed.describe().map(|text| line(&text)).map_err(Failure::from).err();
     Failure::all(healed.into_iter().filter_map(report).collect())
+}
+
+/// Heals faults. Also heals those that became due while a member was frozen, which may have resumed now.
+pub async fn heal_selection(dir: &Path, selection: Selection<'_>) -> Result<Vec<Healed>, Failure> {
+    let mut cluster = open(dir)?;
+    let healed = ledger::heal(&mut cluster, selection).await?;
+    if ledger::Log::read(dir)?.open().iter().any(ledger::is_overdue) {
+        ledger::Ledger::lock(dir).await?.update(&cluster).await;
+    }
+    Ok(healed)
 }
 
 /// Reports that the ledger could not be used. That must not keep a cluster from being operated.

@@ -9,7 +9,7 @@ use squall_lab::faults::ledger::{ActiveFault, Entry, Log, active_faults, is_over
 use squall_objects::escape::shell_word;
 
 use crate::cli::Global;
-use crate::cluster_selection::cluster_behind;
+use crate::cluster_selection::{cluster_behind, is_default};
 use crate::kubeconfig;
 use crate::output::line_error;
 
@@ -32,7 +32,7 @@ pub async fn warn_while_cut_off(global: &Global) -> Infallible {
         }
         for entry in open.iter().filter(|entry| entry.id > mentioned && !is_overdue(entry)) {
             let ending = if entry.until.is_some() { "wait until it ends, or run" } else { "to end it, run" };
-            let command = heal_command(entry, global, cluster.dir());
+            let command = heal_command(entry, cluster.dir());
             line_error(&format!(
                 "warning: the fault {} ({}) holds up this client; {ending} \"{command}\"",
                 entry.name, entry.text
@@ -47,10 +47,7 @@ pub async fn warn_while_cut_off(global: &Global) -> Infallible {
 pub async fn in_force(global: &Global) -> Vec<(ActiveFault, String)> {
     let Some(cluster) = local(global) else { return Vec::new() };
     let faults = active_faults(&cluster).await.into_iter().filter(|fault| !fault.entry.is_armed());
-    faults
-        .map(|fault| (heal_command(&fault.entry, global, cluster.dir()), fault))
-        .map(|(command, fault)| (fault, command))
-        .collect()
+    faults.map(|fault| (fault.clone(), heal_command(&fault.entry, cluster.dir()))).collect()
 }
 
 fn local(global: &Global) -> Option<Cluster> {
@@ -63,8 +60,8 @@ fn is_on_faulty_path(global: &Global, cluster: &Cluster) -> bool {
     !cluster.options().links || kubeconfig::files(global).unwrap_or_default().iter().any(|file| is_proxied(file))
 }
 
-fn heal_command(entry: &Entry, global: &Global, dir: &Path) -> String {
-    let is_named = global.kubeconfig.is_some() || !kubeconfig::from_environment().is_empty();
-    let flag = if is_named { format!(" --dir {}", shell_word(&dir.display().to_string())) } else { String::new() };
+fn heal_command(entry: &Entry, dir: &Path) -> String {
+    let flag =
+        if is_default(dir) { String::new() } else { format!(" --dir {}", shell_word(&dir.display().to_string())) };
     format!("{} fault heal {}{flag}", own_name(), shell_word(&entry.name))
 }
