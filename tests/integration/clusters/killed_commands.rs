@@ -1,6 +1,8 @@
 //! Kills the commands that change a cluster after each of their steps. The next command must finish or undo the work, or
 //! say how.
 
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
+
 use squall_server::faults::crash::KILL_AFTER_STEP;
 use squall_tests::{Ctl, Scratch};
 

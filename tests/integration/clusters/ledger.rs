@@ -1,5 +1,7 @@
 //! Tests that the list of faults is true, whatever commands run at once or are killed.
 
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
