@@ -19,6 +19,8 @@ async fn commands_fail_promptly_without_quorum_or_cluster() {
         assert_eq!((output.code, output.stdout.as_str()), (1, ""), "{command}: {output:?}");
         assert!(output.stderr.starts_with("Unable to connect to the server: "), "{command}: {output:?}");
     }
+    let diagnosis = ctl.run("--request-timeout=2s why").await.unwrap();
+    assert!(diagnosis.stderr.contains("To heal it: "), "{diagnosis:?}");
     let status = ctl.run("cluster status").await.unwrap();
     assert!(status.stderr.contains("no apiserver has a quorum"), "{status:?}");
     lab.cluster.kill(leader).unwrap();

@@ -22,23 +22,27 @@ const EXIT_INTERRUPTED: u8 = 130;
 /// Prints an explanation for each object, or for everything that is stuck.
 pub async fn run(context: &Context, args: WhyArgs) -> Result<(), Failure> {
     let mut printer = Printer::new(context, &args)?;
-    printer.start_with(Box::pin(super::fault::notice::in_force(context.global())).await);
+    printer.set_faults(Box::pin(super::fault::notice::in_force(context.global())).await);
+    diagnose(context, &args, &mut printer).await.map_err(|failure| printer.explain(failure))
+}
+
+async fn diagnose(context: &Context, args: &WhyArgs, printer: &mut Printer<'_>) -> Result<(), Failure> {
     if args.resource.is_empty() && !args.wait {
-        return survey(context, &args, &mut printer).await;
+        return survey(context, args, printer).await;
     }
     let work = Box::pin(async {
-        let urls = lookup::urls(&args)?;
+        let urls = lookup::urls(args)?;
         if !urls.is_empty() {
             for url in urls {
-                printer.print(&lookup::diagnose_url(context, &args, url).await?).await;
+                printer.print(&lookup::diagnose_url(context, args, url).await?).await;
             }
             return Ok(());
         }
         if args.wait {
-            return wait::run(context, &args, &mut printer).await;
+            return wait::run(context, args, printer).await;
         }
-        for object in lookup::objects(context, &args).await? {
-            printer.print(&lookup::diagnose(context, &args, &object).await?).await;
+        for object in lookup::objects(context, args).await? {
+            printer.print(&lookup::diagnose(context, args, &object).await?).await;
         }
         Ok(())
     });

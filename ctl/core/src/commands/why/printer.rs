@@ -27,6 +27,8 @@ pub struct Printer<'a> {
     has_printed: bool,
     /// The faults in force, each with the command that heals it.
     faults: Vec<(ActiveFault, String)>,
+    /// The lines about those faults, until they are printed.
+    unprinted_faults: Vec<String>,
 }
 
 impl<'a> Printer<'a> {
@@ -45,19 +47,35 @@ impl<'a> Printer<'a> {
             time_left: args.verify_timeout,
             has_printed: false,
             faults: Vec::new(),
+            unprinted_faults: Vec::new(),
         })
     }
 
-    /// Names the faults of a local cluster. They come first, because the cluster may not respond while they last.
-    pub fn start_with(&mut self, faults: Vec<(ActiveFault, String)>) {
-        for (fault, command) in faults.iter().filter(|_| !self.is_json) {
+    /// Sets the faults of a local cluster, which are printed before anything else.
+    pub fn set_faults(&mut self, faults: Vec<(ActiveFault, String)>) {
+        for (fault, command) in &faults {
             let effect =
                 Some(fault.effect()).filter(|it| !it.is_empty()).map(|it| format!(": {it}")).unwrap_or_default();
             let Entry { id, name, text, .. } = &fault.entry;
-            line(&if *id == 0 { format!("{text}.") } else { format!("The fault {name} ({text}) is active{effect}.") });
-            line(&format!("  To heal it: {command}"));
+            self.unprinted_faults.extend([
+                if *id == 0 { format!("{text}.") } else { format!("The fault {name} ({text}) is active{effect}.") },
+                format!("  To heal it: {command}"),
+            ]);
         }
         self.faults = faults;
+    }
+
+    /// Prints the faults, unless that was done. The JSON output has them in each report.
+    fn print_faults(&mut self) {
+        let lines = std::mem::take(&mut self.unprinted_faults);
+        if !self.is_json {
+            print_lines(&lines);
+        }
+    }
+
+    /// Adds the faults to an error that came before any diagnosis. They may be why the cluster does not respond.
+    pub fn explain(self, failure: Failure) -> Failure {
+        self.unprinted_faults.into_iter().fold(failure, Failure::with_hint)
     }
 
     /// Returns the name of a fault on a pod in the chain of causes. No change to the objects would help that pod.
@@ -82,6 +100,7 @@ impl<'a> Printer<'a> {
 
     /// Prints each root cause once, with what it holds up. The JSON output has a line for each object.
     pub async fn print_survey(&mut self, survey: &Survey) {
+        self.print_faults();
         if self.is_json {
             for diagnosis in &survey.diagnoses {
                 self.print(diagnosis).await;
@@ -105,6 +124,7 @@ impl<'a> Printer<'a> {
     }
 
     pub async fn print(&mut self, diagnosis: &Diagnosis) {
+        self.print_faults();
         let mut report = Report::new(diagnosis, &self.context.name);
         if !self.is_json {
             if std::mem::replace(&mut self.has_printed, true) {
