@@ -29,6 +29,9 @@ const WEBSOCKET_PROTOCOLS: [&str; 6] = [
 const SPDY_PROTOCOLS: [&str; 5] = ["v4.channel.k8s.io", "v3.channel.k8s.io", "v2.channel.k8s.io", "channel.k8s.io", ""];
 /// The timeout for a SPDY client to open its streams (Kubernetes: 30 s).
 const STREAM_CREATION_TIMEOUT: Duration = Duration::from_secs(30);
+/// How long output to a Go client is held back. Up to 1.33, client-go reads messages before it has created its streams, and
+/// discards them. A real container takes long enough to start a command that it rarely loses any.
+const STREAM_SETUP_DELAY: Duration = Duration::from_millis(50);
 /// How long a command may still work on its input after the client has disconnected.
 const INPUT_GRACE_PERIOD: Duration = Duration::from_secs(5);
 
@@ -80,6 +83,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
         status_as_text
     };
     let client_opens_streams = upgrade.has_headers();
+    let may_be_client_go = upgrade.protocol().starts_with("v5");
     // Clients of the newest protocols also open a stream for terminal resize events.
     let requested = RequestedStreams {
         resize: requested.tty && ["v3", "v4"].iter().any(|v| upgrade.protocol().starts_with(v)),
@@ -90,6 +94,9 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
         if client_opens_streams {
             relay_after_open(streams, requested, stdin_tx, output, status).await;
         } else {
+            if may_be_client_go {
+                tokio::time::sleep(STREAM_SETUP_DELAY).await;
+            }
             send_ready_signal(&streams, requested).await;
             relay(streams, requested, requested.channels(), stdin_tx, output, status).await;
         }
