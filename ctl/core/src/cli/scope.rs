@@ -147,8 +147,17 @@ pub fn hide_unused_flags(root: Command) -> Command {
 fn with_own_globals(command: Command, parent: &str, globals: &[Arg]) -> Command {
     let path = format!("{parent} {}", command.get_name()).trim_start().to_owned();
     let inherited = globals.iter().filter(|global| command.get_arguments().all(|own| own.get_id() != global.get_id()));
-    let inherited: Vec<Arg> = inherited.map(|flag| flag.clone().hide(!has_effect(&path, flag))).collect();
+    let inherited: Vec<Arg> = inherited.map(|flag| with_own_help(&path, flag)).collect();
     command.args(inherited).mut_subcommands(|below| with_own_globals(below, &path, globals))
+}
+
+fn with_own_help(path: &str, flag: &Arg) -> Arg {
+    let own = flag.clone().hide(!has_effect(path, flag));
+    let reads_context = matches!(Scope::of(path), Scope::Api | Scope::Kubeconfig);
+    match flag.get_long() {
+        Some("namespace") if !reads_context => own.help("Namespace to use [default: default]"),
+        _ => own,
+    }
 }
 
 fn has_effect(path: &str, flag: &Arg) -> bool {
