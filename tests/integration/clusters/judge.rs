@@ -54,5 +54,6 @@ async fn service_without_a_ready_pod_is_no_pass() -> Result<()> {
     let (_scratch, ctl) = Scratch::new()?;
     judge_after(&ctl, &START, 0, "PASS").await?;
     judge_after(&ctl, &["fault unready deployment/web"], 3, "has had no ready pod since").await?;
+    judge_after(&ctl, &["fault heal --all", "rollout status deployment web"], 3, "had no ready pod for").await?;
     ctl.succeed("cluster down --delete").await.map(drop)
 }

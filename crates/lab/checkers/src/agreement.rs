@@ -47,14 +47,14 @@ pub async fn compare(client: &Client) -> Result<Comparison, String> {
 }
 
 /// Compares the apiservers at a revision that includes every write acknowledged before the call. The error says why they
-/// have not all reached one within `patience`.
-pub async fn compare_current(client: &Client, patience: Duration) -> Result<Comparison, String> {
-    compare_members(client, &client.endpoints(), patience).await
+/// have not all reached one within `timeout`.
+pub async fn compare_current(client: &Client, timeout: Duration) -> Result<Comparison, String> {
+    compare_members(client, &client.endpoints(), timeout).await
 }
 
 /// Like [`compare_current`], for the apiservers with these URLs.
-pub async fn compare_members(client: &Client, urls: &[String], patience: Duration) -> Result<Comparison, String> {
-    let deadline = Instant::now() + patience;
+pub async fn compare_members(client: &Client, urls: &[String], timeout: Duration) -> Result<Comparison, String> {
+    let deadline = Instant::now() + timeout;
     let mut current = None;
     loop {
         let statuses = statuses_of(client, urls).await?;

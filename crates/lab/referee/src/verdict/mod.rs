@@ -264,7 +264,8 @@ fn add_fault_reasons(faults: &[FaultRecord], may_miss: bool, reasons: &mut Reaso
     let enough = may_miss && faults.iter().any(|fault| fault.receipt.took_effect);
     for fault in faults.iter().filter(|fault| !fault.receipt.took_effect && (fault.receipt.failed || !enough)) {
         let FaultRecord { arm, name, text, receipt, .. } = fault;
-        reasons.add(Outcome::Inconclusive, format!("{arm}: the fault {name} ({text}) had no effect: {}", receipt.text));
+        let place = if arm.is_empty() { String::new() } else { format!("{arm}: ") };
+        reasons.add(Outcome::Inconclusive, format!("{place}the fault {name} ({text}) had no effect: {}", receipt.text));
     }
 }
 

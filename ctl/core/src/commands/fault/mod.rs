@@ -1,11 +1,11 @@
 //! `squall fault`: injects faults into a running cluster, lists them and heals them.
 //!
-//! `session` takes a fault through its life, in this process or in the one that `keeper` starts. `notice` tells other
+//! `session` takes a fault through its life, in this process or in the one that `supervisor` starts. `notice` tells other
 //! commands about faults.
 
-mod keeper;
 pub mod notice;
 mod session;
+mod supervisor;
 
 use std::path::Path;
 
@@ -71,7 +71,7 @@ pub async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: 
     // A fault on requests ends with the process that intercepts them.
     let outlasts_command = |fault: &Fault| fault.follows_pods() || (flags.duration.is_some() && !fault.needs_polling());
     match flags.trigger().is_some() || faults.iter().any(outlasts_command) {
-        true => keeper::start(faults, &flags, dir, namespace).await,
+        true => supervisor::start(faults, &flags, dir, namespace).await,
         false => Box::pin(Session::open(dir, namespace)?.run(faults, &flags, false)).await,
     }
 }

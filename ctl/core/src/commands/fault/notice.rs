@@ -27,7 +27,7 @@ pub async fn warn_while_cut_off(global: &Global) -> Infallible {
         let mut open = Log::read(cluster.dir()).unwrap_or_default().open();
         open.retain(|entry| entry.affects_clients);
         if open.iter().any(is_overdue) {
-            // Listing heals a fault whose keeper was killed.
+            // Listing heals a fault whose supervisor was killed.
             active_faults(&cluster).await;
         }
         for entry in open.iter().filter(|entry| entry.id > mentioned && !is_overdue(entry)) {

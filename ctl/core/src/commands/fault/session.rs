@@ -12,7 +12,7 @@ use squall_lab::faults::{Active, Commands, Fault, FaultContext, Victim};
 use squall_lab::scenario::Trigger;
 use tokio::sync::Mutex;
 
-use super::{keeper, warn};
+use super::{supervisor, warn};
 use crate::cli::FaultFlags;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -48,9 +48,9 @@ impl<'a> Session<'a> {
         FaultContext { cluster, client, commands, slot: 0, namespace, resolved }
     }
 
-    /// Runs faults for as long as they need this process. As a keeper, it detaches once the user need not wait.
-    pub async fn run(&self, faults: &[Fault], flags: &FaultFlags, is_keeper: bool) -> Result<(), Failure> {
-        let detach = || is_keeper.then(|| line(keeper::DETACHED));
+    /// Runs faults for as long as they need this process. As a supervisor, it detaches once the user need not wait.
+    pub async fn run(&self, faults: &[Fault], flags: &FaultFlags, is_supervisor: bool) -> Result<(), Failure> {
+        let detach = || is_supervisor.then(|| line(supervisor::DETACHED));
         let mut interruption = Interruption::listen()?;
         let interrupted = interruption.wait().shared();
         let start = async {
@@ -77,7 +77,7 @@ impl<'a> Session<'a> {
         let keep = async |(fault, injected): (&Fault, Injected)| {
             let (entry, active) = injected?;
             let end = tokio::time::timeout(flags.duration.unwrap_or(Duration::MAX), interrupted.clone()).map(drop);
-            match entry.keeper {
+            match entry.supervisor {
                 Some(_) => self.keep(fault, &entry, active, end).await,
                 None => Ok(()),
             }
@@ -109,7 +109,7 @@ impl<'a> Session<'a> {
         Ok((trigger, entries))
     }
 
-    /// Injects faults, which may have been armed. An entry has a keeper only if its fault still needs this process.
+    /// Injects faults, which may have been armed. An entry has a supervisor only if its fault still needs this process.
     pub async fn inject(
         &self,
         faults: &[Fault],
@@ -139,7 +139,7 @@ impl<'a> Session<'a> {
             if let Ok((entry, _)) = &mut injected {
                 let is_timed = flags.duration.is_some() && ledger.open_entry(id).is_some();
                 if !(is_timed || fault.is_on_pods() || fault.needs_polling()) {
-                    entry.keeper = None;
+                    entry.supervisor = None;
                 }
             }
             all.push(injected.map_err(Failure::from));
@@ -226,7 +226,11 @@ impl<'a> Session<'a> {
         let no_effect = if receipt.took_effect || receipt.failed { "" } else { "no effect: " };
         let effect = format!("{no_effect}{}", receipt.text);
         let mut ledger = Ledger::lock(self.dir).await?;
-        ledger.change(entry.id, |entry| (entry.receipt, entry.keeper) = (Some(receipt), None));
+        // A command that healed the fault first has recorded its effect.
+        ledger.change(entry.id, |entry| {
+            entry.receipt.get_or_insert(receipt);
+            entry.supervisor = None;
+        });
         ledger.end(entry.id);
         ledger.check_saved().unwrap_or_else(warn);
         Ok(Some(effect))
@@ -239,8 +243,9 @@ impl<'a> Session<'a> {
 
     /// Waits until another command has ended a fault, or stopped or removed its cluster.
     async fn ended(&self, entry: &Entry) {
-        let is_open =
-            |log: Log| log.entries.get(&entry.id).is_some_and(|it| it.to.is_none() && it.keeper == entry.keeper);
+        let is_open = |log: Log| {
+            log.entries.get(&entry.id).is_some_and(|it| it.to.is_none() && it.supervisor == entry.supervisor)
+        };
         while Log::read(self.dir).is_ok_and(is_open) {
             // A timed signal may have stopped every member. Healing finds out whether it did.
             if self.is_stopped().await && (entry.is_armed() || entry.mechanism != Mechanism::Signal) {

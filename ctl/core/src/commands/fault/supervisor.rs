@@ -1,5 +1,5 @@
-//! Starts the *keeper* of a fault: the process that waits for its trigger, follows its pods, and heals it in time. The
-//! keeper outlives the command, so that killing the command leaves no timed fault in force.
+//! Starts the supervisor of a fault: the process that waits for its trigger, follows its pods, and heals it in time. The
+//! supervisor outlives the command, so that killing the command leaves no timed fault in force.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -16,10 +16,10 @@ use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error};
 
-/// The line with which a keeper tells its command not to wait any longer.
+/// The line with which a supervisor tells its command not to wait any longer.
 pub const DETACHED: &str = "";
 
-/// Starts a keeper, and prints its output until it exits or detaches. An interruption makes it heal its faults.
+/// Starts a supervisor, and prints its output until it exits or detaches. An interruption makes it heal its faults.
 pub async fn start(faults: &[Fault], flags: &FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
     let operation = "starting the process that keeps the fault";
     let mut command = Command::new(std::env::current_exe().context(operation)?);

@@ -28,7 +28,7 @@ pub struct Entry {
     /// When an armed fault starts.
     pub trigger: Option<String>,
     /// The process that waits for the trigger, follows the pods or heals the fault in time.
-    pub keeper: Option<ProcessId>,
+    pub supervisor: Option<ProcessId>,
     /// All victims that the fault has had.
     pub victims: Vec<String>,
     /// The members that still carry the fault.
@@ -58,11 +58,11 @@ pub enum Mechanism {
     Members,
     /// As [`Self::Members`], but the fault may make a member exit.
     FatalToMembers,
-    /// The nodes apply it to the pods that its keeper chooses.
+    /// The nodes apply it to the pods that its supervisor chooses.
     Pods,
     /// As [`Self::Pods`], and images are replaced. That outlasts the cluster's processes.
     Images,
-    /// Its keeper intercepts requests.
+    /// Its supervisor intercepts requests.
     Requests,
 }
 
@@ -139,7 +139,7 @@ impl Observed<'_> {
     }
 
     /// Returns the members that still carry a fault, or `None` if the fault is over.
-    pub fn remaining(&self, entry: &Entry, is_kept: bool) -> Option<Vec<MemberName>> {
+    pub fn remaining(&self, entry: &Entry, is_supervised: bool) -> Option<Vec<MemberName>> {
         if self.is_stopped() {
             return (entry.mechanism == Mechanism::Images && !entry.is_armed()).then(Vec::new);
         }
@@ -150,9 +150,9 @@ impl Observed<'_> {
         let members: Vec<MemberName> = entry.members.iter().copied().filter(may_carry).collect();
         let is_seen = !members.is_empty() || self.parts_of(entry).next().is_some();
         let is_in_force = match entry.mechanism {
-            _ if entry.is_armed() => is_kept,
+            _ if entry.is_armed() => is_supervised,
             Mechanism::Signal | Mechanism::Members | Mechanism::FatalToMembers => is_seen,
-            Mechanism::Pods | Mechanism::Requests => is_seen || is_kept,
+            Mechanism::Pods | Mechanism::Requests => is_seen || is_supervised,
             Mechanism::Images => true,
         };
         is_in_force.then_some(members)

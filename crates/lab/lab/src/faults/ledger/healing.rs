@@ -10,14 +10,14 @@ use squall_referee::evidence::Receipt;
 use super::entry::{Entry, Mechanism};
 use super::listing::ActiveFault;
 use super::parts::Part;
-use super::{Ledger, POLL_INTERVAL, is_kept};
+use super::{Ledger, POLL_INTERVAL, is_supervised};
 use crate::faults::pods::writes::restore_all_images;
 
 /// How long a member may take to serve again, and the quorum to return.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a keeper may take to undo its own work.
-const KEEPER_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a supervisor may take to undo its own work.
+const SUPERVISOR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What to heal.
 #[derive(Debug, Clone, Copy)]
@@ -81,15 +81,16 @@ impl Selection<'_> {
 /// Heals faults, and continues if one of them cannot be healed.
 pub async fn heal(cluster: &mut Cluster, selection: Selection<'_>) -> anyhow::Result<Vec<Healed>> {
     let mut healed = Ledger::lock(cluster.dir()).await?.heal(cluster, selection).await;
-    // These keepers have work of their own to undo, for which they need the lock.
+    // These supervisors have work of their own to undo, for which they need the lock.
     let has_work = |entry: &Entry| !entry.is_armed() && (entry.is_on_pods() || entry.mechanism == Mechanism::Requests);
     let start = Instant::now();
     for Healed { entry, effect, .. } in healed.iter_mut().filter(|it| it.effect.is_ok() && has_work(&it.entry)) {
-        while is_kept(entry) && start.elapsed() < KEEPER_TIMEOUT {
+        while is_supervised(entry) && start.elapsed() < SUPERVISOR_TIMEOUT {
             tokio::time::sleep(POLL_INTERVAL).await;
-            entry.keeper = super::Log::read(cluster.dir())?.entries.get(&entry.id).and_then(|stored| stored.keeper);
+            entry.supervisor =
+                super::Log::read(cluster.dir())?.entries.get(&entry.id).and_then(|stored| stored.supervisor);
         }
-        if is_kept(entry) {
+        if is_supervised(entry) {
             *effect = Err(anyhow!("a member that carries the fault does not respond; the fault ends when it does"));
         }
     }
@@ -156,15 +157,17 @@ impl Ledger {
         }
         let is_counted = matches!(entry.mechanism, Mechanism::Members | Mechanism::FatalToMembers);
         let Ok(text) = &mut result.effect else { return Ok(()) };
-        // The keeper of any other fault knows its effect, and adds it.
-        match entry.mechanism {
-            _ if is_counted && !text.is_empty() => {
-                let receipt = Receipt { took_effect: result.has_effect, failed: false, text: text.clone() };
-                self.change(entry.id, |entry| entry.receipt = Some(receipt));
-                text.insert_str(0, if result.has_effect { "" } else { "no effect: " });
-            }
-            Mechanism::Pods | Mechanism::Images | Mechanism::Requests => self.end(entry.id),
-            Mechanism::Signal | Mechanism::Members | Mechanism::FatalToMembers => {}
+        let summary = if text.is_empty() { entry.victims.join(", ") } else { text.clone() };
+        let receipt = Receipt { took_effect: result.has_effect, failed: false, text: summary };
+        if is_counted && !text.is_empty() {
+            self.change(entry.id, |entry| entry.receipt = Some(receipt));
+            text.insert_str(0, if result.has_effect { "" } else { "no effect: " });
+        } else if result.has_effect && entry.is_on_pods() {
+            // The nodes report an effect only once, so the supervisor can no longer learn of it.
+            self.change(entry.id, |entry| entry.receipt = Some(receipt));
+        }
+        if entry.is_on_pods() || entry.mechanism == Mechanism::Requests {
+            self.end(entry.id);
         }
         Ok(())
     }
@@ -179,12 +182,14 @@ async fn heal_part(cluster: &mut Cluster, fault: &ActiveFault, part: &Part, resu
             *effect = Err(error);
             return false;
         }
-        (Ok(effect), Ok(text)) if !effect.text.is_empty() => {
-            text.push_str(if text.is_empty() { "" } else { "; " });
-            text.push_str(&fault.about(part, &effect.text));
+        (Ok(effect), Ok(text)) => {
             result.has_effect |= effect.has_effect;
+            if !effect.text.is_empty() {
+                text.push_str(if text.is_empty() { "" } else { "; " });
+                text.push_str(&fault.about(part, &effect.text));
+            }
         }
-        (Ok(_), _) => {}
+        (Ok(_), Err(_)) => {}
     }
     true
 }

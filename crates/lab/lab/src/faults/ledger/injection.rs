@@ -41,18 +41,18 @@ impl Ledger {
                 "a fault named {name:?} is active; choose another name, or run \"{program} fault heal {name}\""
             );
         }
-        let keeper = Some(ProcessId::of(std::process::id())?);
+        let supervisor = Some(ProcessId::of(std::process::id())?);
         let enter = |fault: &Fault| {
             let id = self.log.next_id();
             let name = name.map_or_else(|| self.unused_name(fault), str::to_owned);
-            // The keeper of a fault on pods cleans up without the lock, and must not hit a new fault of the same name.
+            // The supervisor of a fault on pods cleans up without the lock, and must not hit a new fault of the same name.
             let key = if fault.is_on_pods() { format!("{name}/{id}") } else { name.clone() };
             let target = match fault.injector() {
                 Injector::Process(_, victim) => Some(Target::Members(victim.clone())),
                 _ => None,
             };
             let (text, mechanism, trigger) = (fault.to_string(), mechanism(fault), trigger.map(str::to_owned));
-            let entry = Entry { id, name, key, text, target, mechanism, trigger, keeper, ..Entry::default() };
+            let entry = Entry { id, name, key, text, target, mechanism, trigger, supervisor, ..Entry::default() };
             self.save(entry.clone());
             entry
         };
@@ -108,7 +108,7 @@ impl Ledger {
             result = healing::wait_until_serving(cluster, &entry.members).await.and(result);
         }
         if result.is_err() {
-            self.change(id, |entry| entry.keeper = None);
+            self.change(id, |entry| entry.supervisor = None);
         }
         self.list(cluster).await;
         if let (Err(error), None) = (&result, self.open_entry(id)) {

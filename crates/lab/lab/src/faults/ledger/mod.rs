@@ -55,7 +55,7 @@ pub async fn active_faults(cluster: &Cluster) -> Vec<ActiveFault> {
     let (parts, members) = (parts::observe(cluster).await, cluster.members());
     let observed = Observed { open: &open, parts: &parts, members: &members };
     let is_current = |entry: &Entry| {
-        !is_overdue(entry) && observed.remaining(entry, is_kept(entry)).is_some_and(|left| left == entry.members)
+        !is_overdue(entry) && observed.remaining(entry, is_supervised(entry)).is_some_and(|left| left == entry.members)
     };
     if !open.iter().all(is_current)
         && let Ok(Some(mut ledger)) = Ledger::try_lock(cluster.dir())
@@ -64,7 +64,8 @@ pub async fn active_faults(cluster: &Cluster) -> Vec<ActiveFault> {
         return ledger.list(cluster).await;
     }
     // The command that has the lock may be about to inject a fault, or to end its entry.
-    let open = Vec::from_iter(open.iter().filter(|entry| observed.remaining(entry, is_kept(entry)).is_some()).cloned());
+    let open =
+        Vec::from_iter(open.iter().filter(|entry| observed.remaining(entry, is_supervised(entry)).is_some()).cloned());
     listing::list(&Observed { open: &open, parts: &parts, members: &members })
 }
 
@@ -106,7 +107,7 @@ impl Ledger {
         self.unsaved.take().map_or(Ok(()), Err)
     }
 
-    /// Ends the entries of faults that are over, and heals those that are overdue because their keeper was killed.
+    /// Ends the entries of faults that are over, and heals those that are overdue because their supervisor was killed.
     pub async fn update(&mut self, cluster: &Cluster) {
         if self.log.open().is_empty() {
             return;
@@ -125,7 +126,7 @@ impl Ledger {
         let (open, parts, members) = (self.log.open(), parts::observe(cluster).await, cluster.members());
         let observed = Observed { open: &open, parts: &parts, members: &members };
         for entry in &open {
-            match observed.remaining(entry, is_kept(entry)) {
+            match observed.remaining(entry, is_supervised(entry)) {
                 None => self.end(entry.id),
                 Some(members) if members != entry.members => self.change(entry.id, |entry| entry.members = members),
                 Some(_) => {}
@@ -162,14 +163,14 @@ impl Ledger {
     }
 }
 
-fn is_kept(entry: &Entry) -> bool {
-    entry.keeper.is_some_and(|keeper| keeper.state() != ProcessState::Stopped)
+fn is_supervised(entry: &Entry) -> bool {
+    entry.supervisor.is_some_and(|supervisor| supervisor.state() != ProcessState::Stopped)
 }
 
 /// Returns whether a fault should have been healed, and no process is left to do that.
 #[must_use]
 pub fn is_overdue(entry: &Entry) -> bool {
-    entry.until.is_some_and(|until| until <= now()) && !is_kept(entry)
+    entry.until.is_some_and(|until| until <= now()) && !is_supervised(entry)
 }
 
 fn now() -> i64 {
