@@ -84,9 +84,9 @@ async fn kubernetes_59848_list_is_never_stale() {
     }
 }
 
-/// Upstream, while no kubelet could report, all nodes became unready and every Service lost its endpoints.
+/// As upstream, while no kubelet can report, every Service loses its endpoints. No pod is evicted, so they return.
 #[tokio::test]
-async fn kubernetes_77864_outage_does_not_empty_endpoints() {
+async fn kubernetes_77864_outage_empties_endpoints_but_evicts_nothing() {
     let lab = Lab::start().await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
@@ -114,11 +114,12 @@ async fn kubernetes_77864_outage_does_not_empty_endpoints() {
     .unwrap();
     kubelets.iter().for_each(|member| lab.cluster.resume(*member).unwrap());
     wait_for_heartbeats(&lab, 3, jiff::Timestamp::now()).await;
-    for object in history(&lab, Kind::EndpointSlice, since).await {
+    let is_empty = |object: &Object| {
         let Object::EndpointSlice(slice) = object else { unreachable!("expected an EndpointSlice") };
-        let ready = slice.endpoints.iter().filter(|endpoint| endpoint.conditions.ready == Some(true)).count();
-        assert!(!slice.metadata.name.starts_with("kubia") || ready == 3, "{:?}", slice.endpoints);
-    }
+        slice.metadata.name.starts_with("kubia") && slice.endpoints.iter().all(|it| it.conditions.ready != Some(true))
+    };
+    assert!(history(&lab, Kind::EndpointSlice, since).await.iter().any(is_empty), "the Service kept a ready endpoint");
+    lab.wait_for_rollout("kubia").await.unwrap();
     assert_eq!(uids(lab.list(Kind::Pod).await.unwrap()), before, "no pod should be evicted");
 }
 

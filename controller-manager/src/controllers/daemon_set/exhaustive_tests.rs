@@ -84,17 +84,17 @@ impl Simulation {
         }
     }
 
-    /// Removes terminating pods or, if there are none, makes one pod available. Returns `false` if neither is possible.
+    /// Removes terminating pods and those of deleted nodes or, if there are none, makes one pod available. Returns
+    /// `false` if neither is possible.
     fn advance(&mut self) -> bool {
         let before: usize = self.nodes.iter().map(|node| node.pods.len()).sum();
         for node in &mut self.nodes {
-            node.pods.retain(|pod| !pod.is_terminating);
+            node.pods.retain(|pod| !pod.is_terminating && node.fit != Fit::NodeDeleted);
         }
         if self.nodes.iter().map(|node| node.pods.len()).sum::<usize>() < before {
             return true;
         }
-        let existing = self.nodes.iter_mut().filter(|node| node.fit != Fit::NodeDeleted);
-        let mut pods = existing.flat_map(|node| &mut node.pods);
+        let mut pods = self.nodes.iter_mut().flat_map(|node| &mut node.pods);
         let Some(waiting) = pods.find(|pod| pod.is_new && pod.health == Health::Unready) else { return false };
         waiting.health = Health::Available;
         true
@@ -105,8 +105,7 @@ impl Simulation {
             let is_valid = match (node.fit, node.pods.as_slice()) {
                 (Fit::Eligible, [pod]) => pod.is_new && pod.health == Health::Available,
                 (Fit::KeepExisting, pods) => pods.len() <= 1 && pods.iter().all(|pod| pod.is_new),
-                (Fit::Ineligible, pods) => pods.is_empty(),
-                (Fit::NodeDeleted, _) => true,
+                (Fit::Ineligible | Fit::NodeDeleted, pods) => pods.is_empty(),
                 (Fit::Eligible, _) => false,
             };
             assert!(is_valid, "{:?} ends with {node:?}", self.limits);

@@ -41,8 +41,7 @@ impl Limits {
     }
 }
 
-/// Plans the next step of the update. Call this only when `manage` has nothing to do. Pods on deleted nodes do not
-/// block the update, whereas Kubernetes waits until those pods are deleted.
+/// Plans the next step of the update. Call this only when `manage` has nothing to do.
 pub fn roll(nodes: &[NodePods], limits: Limits) -> Changes {
     match limits.max_surge {
         0 => delete_then_create(nodes, limits.max_unavailable),
@@ -68,12 +67,8 @@ fn delete_then_create(nodes: &[NodePods], max_unavailable: usize) -> Changes {
     let mut changes = Changes::default();
     let mut unavailable = 0_usize;
     let mut candidates = Vec::new();
-    let is_counted = |node: &&NodePods| match node.fit {
-        Fit::Eligible => true,
-        Fit::KeepExisting | Fit::Ineligible => node.active_pods().next().is_some(),
-        Fit::NodeDeleted => false,
-    };
-    for node in nodes.iter().filter(is_counted) {
+    // A terminating pod on a dead or deleted node uses up `maxUnavailable` until the pod is gone.
+    for node in nodes.iter().filter(|node| node.fit == Fit::Eligible || !node.pods.is_empty()) {
         match new_and_old_pod(node) {
             Some((new, None)) if is_available(new) => {}
             Some((None, Some(old))) if old.health == Health::Available => candidates.push(old.index),

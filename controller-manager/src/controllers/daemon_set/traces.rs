@@ -134,6 +134,25 @@ fn second_bad_version_replaces_only_first_bad_pod() {
     assert_eq!(sim.trace.last().unwrap(), "4? 1 1");
 }
 
+/// As in Kubernetes issue 117204, the pod on a dead node uses up `maxUnavailable`.
+#[test]
+fn update_waits_for_pod_on_dead_node() {
+    let mut sim = settled(3, &unavailable(1));
+    sim.nodes[0] = node("a", &json!([{"key": "node.kubernetes.io/unreachable", "effect": "NoSchedule"}]));
+    // No kubelet removes the pod, as if it had a finalizer.
+    sim.pod("agent-1").metadata.finalizers.push("example.com/held".to_owned());
+    sim.pod("agent-1").status.conditions.clear();
+    sim.set_version(2);
+    sim.settle(|_| true);
+    assert_eq!(sim.trace.last().unwrap(), "1! 1 1");
+    sim.nodes.remove(0);
+    sim.settle(|_| true);
+    assert_eq!(sim.trace.last().unwrap(), "1 1", "the pod outlives its node");
+    sim.pods.remove(0);
+    sim.settle(|_| true);
+    assert_eq!(sim.trace.last().unwrap(), "2 2");
+}
+
 /// Kubernetes issue 118823: an update with surge never finished if a node had a taint that the new pods did not
 /// tolerate.
 #[test]

@@ -10,6 +10,8 @@ mod exhaustive_scaling_tests;
 mod history;
 mod plan;
 mod proportional;
+#[cfg(test)]
+mod recorded_tests;
 mod revision;
 mod rolling;
 #[cfg(test)]

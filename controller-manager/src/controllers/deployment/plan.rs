@@ -137,11 +137,12 @@ impl Reconciliation<'_> {
 
     /// Returns whether `spec.replicas` has changed since an active ReplicaSet was last resized.
     fn is_scaling_event(&self) -> bool {
-        let annotated =
-            |set: &ReplicaSet| set.metadata.annotations.get(DESIRED).and_then(|text| text.parse::<i32>().ok());
-        self.owned
-            .iter()
-            .any(|set| size(set) > 0 && annotated(set).is_some_and(|desired| desired != self.limits.desired))
+        self.owned.iter().any(|set| size(set) > 0 && self.has_other_desired(set))
+    }
+
+    /// Returns whether a ReplicaSet was last resized for another value of `spec.replicas`.
+    fn has_other_desired(&self, set: &ReplicaSet) -> bool {
+        annotated_desired(set).is_some_and(|desired| desired != self.limits.desired)
     }
 
     fn roll(&self) -> Plan {
@@ -271,9 +272,7 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Like [`Self::resize`], but updates the replica annotations even if the size is unchanged. When only one
-    /// ReplicaSet is active, Kubernetes keeps the stale annotations, so it sees a scaling event forever and the rollout
-    /// hangs (Kubernetes issue 102551).
+    /// Like [`Self::resize`], but updates the replica annotations even if the size is unchanged.
     fn resize_and_annotate(&self, set: &mut Arc<ReplicaSet>, desired: i32, actions: &mut Vec<Action>) {
         if !self.resize(set, desired, actions) {
             self.update_size_and_annotations(set, desired, actions);
@@ -287,7 +286,7 @@ impl Reconciliation<'_> {
         let mut active = self.active();
         let saturated = self.new_set().is_some_and(|set| {
             let desired = self.limits.desired;
-            size(set) == desired && set.status.available_replicas == desired
+            size(set) == desired && annotated_desired(set) == Some(desired) && set.status.available_replicas == desired
         });
         match active.as_slice() {
             [] => {
@@ -295,9 +294,13 @@ impl Reconciliation<'_> {
                     self.resize(&mut sets[index], self.limits.desired, &mut actions);
                 }
             }
-            [only] => {
-                let only = *only;
+            // If the size is already right, Kubernetes keeps the stale annotation. It then sees a scaling event forever,
+            // and the rollout hangs (Kubernetes issue 102551).
+            &[only] if self.has_other_desired(&sets[only]) => {
                 self.resize_and_annotate(&mut sets[only], self.limits.desired, &mut actions);
+            }
+            &[only] => {
+                self.resize(&mut sets[only], self.limits.desired, &mut actions);
             }
             _ if saturated => {
                 for index in active.into_iter().filter(|index| Some(*index) != self.new) {
@@ -331,12 +334,8 @@ impl Reconciliation<'_> {
             let annotated = set.metadata.annotations.get(MAX_REPLICAS).and_then(|text| text.parse().ok());
             annotated.filter(|max| *max > 0).unwrap_or(self.deployment.status.replicas)
         };
-        let to_active_set = |index: &usize| {
-            let set = &sets[*index];
-            let Sizes { spec, available } = sizes_of(set);
-            let expendable = if Some(*index) == self.new { 0 } else { spec.saturating_sub(available) };
-            ActiveSet { spec, max_before: previous_max_total(set), expendable }
-        };
+        let to_active_set =
+            |index: &usize| ActiveSet { spec: size(&sets[*index]), max_before: previous_max_total(&sets[*index]) };
         let active_sets: Vec<ActiveSet> = active.iter().map(to_active_set).collect();
         for (index, desired) in active.iter().zip(proportional::scale(&active_sets, allowed)) {
             self.resize_and_annotate(&mut sets[*index], desired, actions);
@@ -376,10 +375,13 @@ impl Reconciliation<'_> {
                 );
             }
         }
-        if update_progress == UpdateProgress::Yes && self.new.is_some() {
-            requeue_after = status::update_progress(deployment, &mut next, new_set, self.timing, self.now);
+        if update_progress == UpdateProgress::Yes {
+            // `Recreate` also makes progress, or times out, while it waits for the old pods.
+            if self.new == new {
+                requeue_after = status::update_progress(deployment, &mut next, new_set, self.timing, self.now);
+            }
+            status::update_replica_failure(&mut next, &all, new_set, self.now);
         }
-        status::update_replica_failure(&mut next, &all, new_set, self.now);
         if actions.is_empty() && status::is_complete(deployment, &deployment.status) {
             actions.extend(history::prune(deployment, &self.old_sets().collect::<Vec<_>>()));
         }
@@ -399,8 +401,8 @@ impl Reconciliation<'_> {
     }
 }
 
-/// Whether to update the `Progressing` condition. It is not updated while the Deployment is paused or only being
-/// scaled.
+/// Whether to update the conditions `Progressing` and `ReplicaFailure`. They are not updated while the Deployment is
+/// paused or only being scaled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum UpdateProgress {
     Yes,
@@ -409,6 +411,10 @@ enum UpdateProgress {
 
 fn size(set: &ReplicaSet) -> i32 {
     set.spec.replicas.unwrap_or(1)
+}
+
+fn annotated_desired(set: &ReplicaSet) -> Option<i32> {
+    set.metadata.annotations.get(DESIRED)?.parse().ok()
 }
 
 fn sizes_of(set: &ReplicaSet) -> Sizes {

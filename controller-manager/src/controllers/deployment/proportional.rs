@@ -11,39 +11,12 @@ pub struct ActiveSet {
     /// The Deployment's maximum total of replicas (`replicas + maxSurge`) when this ReplicaSet was last resized, or 0
     /// if unknown.
     pub max_before: i32,
-    /// Number of replicas that can be removed without losing availability: the unavailable replicas of an old
-    /// ReplicaSet.
-    pub expendable: i32,
 }
 
-/// Returns the new size of each ReplicaSet. `allowed` is the Deployment's current maximum total of replicas.
+/// Returns the new size of each ReplicaSet. `allowed` is the Deployment's current maximum total of replicas. As in
+/// Kubernetes, it does not matter which replicas are available (Kubernetes issue 119536).
 #[must_use]
 pub fn scale(sets: &[ActiveSet], allowed: i32) -> Vec<i32> {
-    let mut sets = sets.to_vec();
-    remove_expendable(&mut sets, allowed);
-    share(&sets, allowed)
-}
-
-/// Removes expendable replicas before the remainder is scaled down proportionally. Kubernetes scales down available and
-/// unavailable replicas alike (Kubernetes issue 119536).
-fn remove_expendable(sets: &mut [ActiveSet], allowed: i32) {
-    let total = total(sets.iter().map(|set| set.spec));
-    let excess = total.saturating_sub(allowed).max(0);
-    let mut remaining = excess;
-    for set in &mut *sets {
-        let down = set.expendable.min(remaining);
-        set.spec = set.spec.saturating_sub(down);
-        remaining = remaining.saturating_sub(down);
-    }
-    let removed = excess.saturating_sub(remaining);
-    // Each ReplicaSet is later scaled by `allowed / max_before`. Reduce `max_before` by the removed replicas, but keep
-    // it at least at the remaining total. Otherwise a ReplicaSet could grow during a scale-down.
-    for set in sets.iter_mut().filter(|set| removed > 0 && set.max_before > 0) {
-        set.max_before = set.max_before.max(total).saturating_sub(removed).max(1);
-    }
-}
-
-fn share(sets: &[ActiveSet], allowed: i32) -> Vec<i32> {
     let to_add = allowed.saturating_sub(total(sets.iter().map(|set| set.spec)));
     let mut added = 0_i32;
     let mut sizes = Vec::new();
@@ -59,9 +32,8 @@ fn share(sets: &[ActiveSet], allowed: i32) -> Vec<i32> {
         added = added.saturating_add(share);
         sizes.push(set.spec.saturating_add(share));
     }
-    let largest = (0..sets.len()).rev().max_by_key(|index| sets[*index].spec);
-    if let Some(index) = largest {
-        sizes[index] = sizes[index].saturating_add(to_add.saturating_sub(added)).max(0);
+    if let Some(largest) = sizes.first_mut() {
+        *largest = largest.saturating_add(to_add.saturating_sub(added)).max(0);
     }
     sizes
 }
@@ -83,7 +55,7 @@ mod tests {
     use super::*;
 
     fn sets(sizes: &[i32], max_before: i32) -> Vec<ActiveSet> {
-        sizes.iter().map(|spec| ActiveSet { spec: *spec, max_before, expendable: 0 }).collect()
+        sizes.iter().map(|spec| ActiveSet { spec: *spec, max_before }).collect()
     }
 
     #[test]
@@ -93,25 +65,6 @@ mod tests {
         assert_eq!(scale(&sets(&[3, 1], 4), 4), [3, 1]);
         assert_eq!(scale(&sets(&[8, 5], 13), 0), [0, 0]);
         assert_eq!(scale(&sets(&[8, 5], 13), 7), [4, 3]);
-    }
-
-    /// Kubernetes issue 119536: an old ReplicaSet kept its broken pod while another ReplicaSet lost a healthy pod.
-    #[test]
-    fn unavailable_replicas_are_removed_first() {
-        let with_expendable = |expendable: [i32; 3]| {
-            [3, 1, 1].iter().zip(expendable).map(|(spec, expendable)| ActiveSet {
-                spec: *spec,
-                max_before: 5,
-                expendable,
-            })
-        };
-        assert_eq!(scale(&with_expendable([0, 1, 0]).collect::<Vec<_>>(), 4), [3, 0, 1], "5 replicas to 4");
-        assert_eq!(scale(&with_expendable([1, 1, 0]).collect::<Vec<_>>(), 2), [1, 0, 1], "then in proportion");
-        assert_eq!(
-            scale(&with_expendable([3, 1, 0]).collect::<Vec<_>>(), 6),
-            [4, 1, 1],
-            "nothing is removed when scaling up"
-        );
     }
 
     /// Kubernetes issues 28145 and 29357: a rollout that was scaled midway misbehaved when it was resumed.
@@ -124,7 +77,7 @@ mod tests {
         }
     }
 
-    /// Returns all combinations of three ReplicaSets, largest first, with any number of expendable replicas.
+    /// Returns all combinations of three ReplicaSets, largest first.
     fn all_triples() -> Vec<[ActiveSet; 3]> {
         let mut all = Vec::new();
         for (first, second, third) in (0..=6).flat_map(|a| (0..=a).flat_map(move |b| (0..=b).map(move |c| (a, b, c)))) {
@@ -135,10 +88,8 @@ mod tests {
             let differing = [[low, total, low], [total, low, low]].into_iter().filter(|_| total > 0);
             let similar = annotated.flat_map(|max| [[max; 3], [max, total + 4, max], [total, max, max]]);
             for [one, two, three] in similar.chain(differing) {
-                let expendable =
-                    (0..=first).flat_map(|a| (0..=second).flat_map(move |b| (0..=third).map(move |c| [a, b, c])));
-                let set = |(spec, max_before, expendable)| ActiveSet { spec, max_before, expendable };
-                all.extend(expendable.map(|[a, b, c]| [(first, one, a), (second, two, b), (third, three, c)].map(set)));
+                let set = |(spec, max_before)| ActiveSet { spec, max_before };
+                all.push([(first, one), (second, two), (third, three)].map(set));
             }
         }
         all
@@ -148,26 +99,18 @@ mod tests {
         let after = scale(before, allowed);
         let context = || format!("{before:?} {allowed}: {after:?}");
         let total: i32 = before.iter().map(|set| set.spec).sum();
-        let expendable: i32 = before.iter().map(|set| set.expendable).sum();
         assert!(after.iter().all(|size| *size >= 0), "{}", context());
         let annotations_match = before.iter().all(|set| set.max_before == total);
-        let removes_expendable = allowed < total && expendable > 0;
         let has_smaller_annotation = before.iter().any(|set| set.max_before < total);
-        assert!(
-            (has_smaller_annotation && !removes_expendable) || after.iter().sum::<i32>() == allowed,
-            "{}",
-            context()
-        );
-        if !annotations_match && !removes_expendable {
+        assert!(has_smaller_annotation || after.iter().sum::<i32>() == allowed, "{}", context());
+        if !annotations_match {
             // If the annotated totals differ from the actual total, Kubernetes' algorithm shrinks some ReplicaSets
             // while it grows others. If the annotated totals are smaller, the sum can even exceed the limit. The
-            // remaining checks do not apply to these cases.
+            // remaining check does not apply to these cases.
             return;
         }
         let moves_in_right_direction =
             |(set, size): (&ActiveSet, &i32)| if allowed >= total { *size >= set.spec } else { *size <= set.spec };
         assert!(before.iter().zip(&after).all(moves_in_right_direction), "{}", context());
-        let lost: i32 = before.iter().zip(&after).map(|(set, size)| (set.spec - set.expendable - size).max(0)).sum();
-        assert_eq!(lost, (total - expendable - allowed).max(0), "{}", context());
     }
 }

@@ -122,10 +122,10 @@ fn paused_rollout_scales_proportionally_without_progressing() {
     assert_eq!(sim.trace.last().unwrap(), "0,10");
 }
 
-/// Kubernetes issue 119536: a Deployment with three ReplicaSets, one of them old and broken, is scaled down by one
-/// replica. Kubernetes removes a healthy replica.
+/// A Deployment with three ReplicaSets, one of them old and broken, is scaled down by one replica. As in Kubernetes
+/// issue 119536, a healthy replica is removed.
 #[test]
-fn scale_down_removes_broken_old_replica_first() {
+fn scale_down_ignores_which_replicas_are_available() {
     let mut sim = Simulation::new(5, "0", "1");
     sim.settle(|_| true);
     for image in ["luksa/kubia:v2", "luksa/kubia:v3"] {
@@ -140,7 +140,22 @@ fn scale_down_removes_broken_old_replica_first() {
     sim.deployment.spec.replicas = Some(4);
     sim.trace.clear();
     sim.step();
-    assert_eq!(sim.trace.last().unwrap(), "3,0,1");
+    assert_eq!(sim.trace.last().unwrap(), "2,1,1");
+}
+
+#[test]
+fn recreate_times_out_while_old_pods_remain() {
+    let mut sim = Simulation::new(3, "1", "0");
+    sim.settle(|_| true);
+    sim.deployment.spec.strategy.r#type = "Recreate".to_owned();
+    sim.set_image("luksa/kubia:v2");
+    sim.step();
+    for (seconds, reason) in [(1, "ReplicaSetUpdated"), (601, "ProgressDeadlineExceeded")] {
+        sim.sets[0].status.replicas = 1;
+        sim.seconds += seconds;
+        sim.step();
+        assert_eq!(condition(&sim, "Progressing"), reason);
+    }
 }
 
 #[test]

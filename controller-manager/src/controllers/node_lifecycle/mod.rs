@@ -137,10 +137,8 @@ fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         plan.actions.push(Action::Update(Box::new(changed.into())));
         return plan;
     }
-    // If all nodes have stopped sending heartbeats, the control plane is probably cut off and the pods may still be
-    // serving. Keep them ready in that case, so that Services do not lose their endpoints. As in Kubernetes, the pods also
-    // stay ready if the kubelet itself reports that its node is not ready.
-    if observed.disruption != Disruption::Full && ready_status(node) == "Unknown" {
+    // As in Kubernetes, the pods stay ready if the kubelet itself reports that its node is not ready.
+    if ready_status(node) == "Unknown" {
         let ready = observed.pods.iter().filter(|pod| is_pod_ready(pod));
         plan.actions.extend(ready.flat_map(|pod| mark_not_ready(pod, now)));
     }
@@ -285,9 +283,8 @@ mod tests {
         assert_eq!(updated(at(&silent, 1_000)).spec.taints.len(), 2);
     }
 
-    /// Kubernetes issue 77864: a control plane outage left Services without endpoints.
     #[test]
-    fn full_disruption_evicts_nothing_and_keeps_pods_ready() {
+    fn full_disruption_evicts_nothing_but_marks_pods_not_ready() {
         let mut silent = observed("Unknown", 99);
         silent.node = Arc::new(updated(at(&silent, 100)));
         let ready = PodCondition { r#type: "Ready".to_owned(), status: "True".to_owned(), ..PodCondition::default() };
@@ -296,7 +293,7 @@ mod tests {
         silent.disruption = Disruption::Full;
         silent.node = Arc::new(updated(at(&silent, 102)));
         assert!(silent.node.spec.taints.iter().all(|taint| taint.effect != "NoExecute"));
-        assert!(at(&silent, 9_999).actions.is_empty());
+        assert!(matches!(&at(&silent, 9_999).actions[..], [Action::UpdateStatus(_), Action::Record(_)]));
         // Taints set by users still cause evictions.
         let manual = Taint { key: "maint".to_owned(), effect: "NoExecute".to_owned(), ..Taint::default() };
         Arc::get_mut(&mut silent.node).unwrap().spec.taints.push(manual);

@@ -70,8 +70,12 @@ fn check_deletion(write: &PodWrite<'_, DaemonSet>, set: &DaemonSet, pods: &Pods)
     // The controller may not have seen a node that just joined, so expect no more nodes than its status reports.
     let reported = usize::try_from(set.status.desired_number_scheduled).unwrap_or(0);
     let desired = if reported == 0 { eligible.len() } else { eligible.len().min(reported) };
-    let missing = desired.saturating_sub(served.len());
-    let max_unavailable = allowed_unavailable(set, desired);
+    // A node that is no longer eligible, such as a dead node, counts for as long as it has a pod.
+    let mut stranded: BTreeSet<&str> =
+        pods.values().filter(|pod| !pod.is_terminal).map(|pod| pod.node.as_str()).collect();
+    stranded.retain(|node| !eligible.contains(node) && !pods.values().any(|pod| pod.node == *node && pod.is_serving()));
+    let missing = desired.saturating_sub(served.len()) + stranded.len();
+    let max_unavailable = allowed_unavailable(set, desired + stranded.len());
     (missing > max_unavailable).then(|| Violation {
         pod: write.pod.name.clone(),
         node: deleted.node.clone(),
@@ -126,5 +130,7 @@ mod tests {
             }),
         ];
         assert_eq!(found(broken), [], "an unready pod may be deleted");
+        let stranded = vec![daemon_pod("lost", "node-9", terminating), daemon_pod("node-0", "node-0", terminating)];
+        assert_eq!(found(stranded).len(), 1, "a pod on a lost node uses up the limit");
     }
 }
