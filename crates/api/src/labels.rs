@@ -25,6 +25,8 @@ pub struct Requirement {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Operator {
+    Equals(String),
+    NotEquals(String),
     In(Vec<String>),
     NotIn(Vec<String>),
     Exists,
@@ -38,6 +40,8 @@ impl Requirement {
         let value = labels.get(&self.key);
         let number = || value.and_then(|value| value.parse::<i64>().ok());
         match &self.operator {
+            Operator::Equals(expected) => value == Some(expected),
+            Operator::NotEquals(excluded) => value != Some(excluded),
             Operator::In(values) => value.is_some_and(|value| values.contains(value)),
             Operator::NotIn(values) => !value.is_some_and(|value| values.contains(value)),
             Operator::Exists => value.is_some(),
@@ -66,7 +70,7 @@ impl Selector {
     pub fn from_map(labels: &Labels) -> Self {
         let requirement = |(key, value): (&String, &String)| Requirement {
             key: key.clone(),
-            operator: Operator::In(vec![value.clone()]),
+            operator: Operator::Equals(value.clone()),
         };
         Self(labels.iter().map(requirement).collect())
     }
@@ -93,9 +97,15 @@ impl Selector {
     /// Returns the requirements that can be looked up in a label index, each as a key and its allowed values.
     pub fn indexable_requirements(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.0.iter().filter_map(|Requirement { key, operator }| match operator {
+            Operator::Equals(value) => Some((key.as_str(), std::slice::from_ref(value))),
             Operator::In(values) => Some((key.as_str(), values.as_slice())),
             // These operators are rare. Indexing them would slow down every write more than it would speed up reads.
-            Operator::Exists | Operator::Greater(_) | Operator::Less(_) | Operator::NotIn(_) | Operator::Absent => None,
+            Operator::Exists
+            | Operator::Greater(_)
+            | Operator::Less(_)
+            | Operator::NotEquals(_)
+            | Operator::NotIn(_)
+            | Operator::Absent => None,
         })
     }
 
@@ -135,14 +145,10 @@ impl Display for Requirement {
             values.join(",")
         };
         match &self.operator {
-            Operator::In(values) => match values.as_slice() {
-                [value] => write!(f, "{key}={value}"),
-                values => write!(f, "{key} in ({})", set(values)),
-            },
-            Operator::NotIn(values) => match values.as_slice() {
-                [value] => write!(f, "{key}!={value}"),
-                values => write!(f, "{key} notin ({})", set(values)),
-            },
+            Operator::Equals(value) => write!(f, "{key}={value}"),
+            Operator::NotEquals(value) => write!(f, "{key}!={value}"),
+            Operator::In(values) => write!(f, "{key} in ({})", set(values)),
+            Operator::NotIn(values) => write!(f, "{key} notin ({})", set(values)),
             Operator::Exists => f.write_str(key),
             Operator::Absent => write!(f, "!{key}"),
             Operator::Greater(bound) => write!(f, "{key}>{bound}"),
@@ -221,8 +227,8 @@ impl Parser {
             _ => {}
         }
         match self.next().as_str() {
-            "=" | "==" => Ok(Operator::In(vec![self.value()?])),
-            "!=" => Ok(Operator::NotIn(vec![self.value()?])),
+            "=" | "==" => self.value().map(Operator::Equals),
+            "!=" => self.value().map(Operator::NotEquals),
             "in" => self.set().map(Operator::In),
             "notin" => self.set().map(Operator::NotIn),
             ">" => self.number().map(Operator::Greater),
@@ -360,7 +366,7 @@ mod tests {
 
     #[test]
     fn text_form_round_trips() {
-        for text in ["app=kubia,deployment=d1", "a in (b,c)", "!a", "a,b!=c", "n>3"] {
+        for text in ["app=kubia,deployment=d1", "a in (b,c)", "a in (b),c notin (d)", "!a", "a,b!=c", "n>3"] {
             assert_eq!(Selector::parse(text).unwrap().to_string(), text);
         }
     }
