@@ -10,7 +10,7 @@ use squall_client::{DIR, Kubeconfig};
 use squall_cluster::{Cluster, own_name};
 use squall_kubeconfig::{Kubeconfigs, Overrides, Target};
 
-use crate::cli::{Cli, ClusterCommand, Command, Global, Scope};
+use crate::cli::{Cli, ClusterCommand, Command, ConfigCommand, Global, Scope};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::kubeconfig;
 
@@ -50,7 +50,7 @@ pub fn select(Cli { command, global }: &mut Cli) -> Result<Vec<String>, Failure>
         }
         Scope::None => {}
     }
-    notes.extend(ignored_flags(global));
+    notes.extend(ignored_flags(command, global));
     if matches!(global.scope, Scope::Plan | Scope::None) {
         (global.dir, global.kubeconfig, global.connection) = (None, None, Overrides::default());
     }
@@ -150,13 +150,15 @@ fn check_plan(command: &Command, global: &Global) -> Result<(), Failure> {
 }
 
 /// Warns about the flags that choose a cluster or an identity, if the command uses none.
-fn ignored_flags(global: &Global) -> Option<String> {
+fn ignored_flags(command: &Command, global: &Global) -> Option<String> {
     let file = global.kubeconfig.as_ref().map(|_| "kubeconfig");
     let has_selected = |flag: &&str| {
         matches!(global.scope, Scope::Local | Scope::Destructive | Scope::Plan)
             && ["kubeconfig", "context", "cluster", "server"].contains(flag)
     };
-    let given = file.into_iter().chain(global.connection.given());
+    let sets_context = matches!(command, Command::Config(ConfigCommand::SetContext { .. }));
+    let is_context_field = |flag: &&str| sets_context && ["cluster", "user"].contains(flag);
+    let given = file.into_iter().chain(global.connection.given()).filter(|flag| !is_context_field(flag));
     let ignored: Vec<&str> = given.filter(|flag| !global.scope.uses(flag) && !has_selected(flag)).collect();
     let reason = match global.scope {
         Scope::None => "uses no existing cluster",

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
+use squall_api::labels::Selector;
 use squall_api::{Kind, Object, manifest};
 use squall_client::{Encoding, Manifest, ResourceRef, files};
 use squall_collections::CollectMap;
+use squall_objects::api_versions::{self, Unserved};
 use squall_platform::is_simulated;
 use squall_platform::process::resolve;
 
@@ -66,13 +68,15 @@ impl Depth {
     }
 }
 
-/// Reads all documents. Invalid ones are added to `failures`.
+/// Reads the documents that match the label selector. Invalid ones are added to `failures`.
 pub async fn read(
     context: &Context,
     paths: &[PathBuf],
     depth: Depth,
+    selector: Option<&str>,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Document>, Failure> {
+    let selector = Selector::parse(selector.unwrap_or_default()).map_err(Failure::error)?;
     let mut documents = Vec::new();
     for path in paths.iter().flat_map(|path| expand_paths(path)) {
         for (file, text) in read_files(&path, depth).await? {
@@ -86,6 +90,7 @@ pub async fn read(
             }
         }
     }
+    documents.retain(|document| selector.matches(&document.labels()));
     Ok(documents)
 }
 
@@ -93,13 +98,14 @@ pub async fn read(
 pub async fn read_required(
     context: &Context,
     args: &ManifestArgs,
+    selector: Option<&str>,
     command: &str,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Document>, Failure> {
     if args.filename.is_empty() {
         return Err(Failure::error("must specify -f: a file, a directory, a URL or - for standard input"));
     }
-    let documents = read(context, &args.filename, Depth::of(args.recursive), failures).await?;
+    let documents = read(context, &args.filename, Depth::of(args.recursive), selector, failures).await?;
     if documents.is_empty() && failures.is_empty() {
         return Err(Failure::error(format!("no objects passed to {command}")));
     }
@@ -234,9 +240,10 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
     let Some(kind) = found else {
         return Err(Failure::error(format!(
             "resource mapping not found for name: {:?} namespace: {:?} from {file:?}: no matches for kind \
-             {kind_name:?} in version {api_version:?}\nensure CRDs are installed first",
+             {kind_name:?} in version {api_version:?}\n{}",
             manifest::meta(&json, "name"),
             manifest::meta(&json, "namespace"),
+            unknown_kind_hint(&api_version, &kind_name),
         )));
     };
     let manifest_namespace = manifest::meta(&json, "namespace").to_owned();
@@ -256,9 +263,34 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
     Ok(Document { json, file: file.to_owned(), kind, namespace })
 }
 
+/// Says what to do about a kind that the server does not have. kubectl always suggests that a CRD is missing.
+fn unknown_kind_hint(api_version: &str, kind: &str) -> String {
+    let Unserved::Invalid(problem) = api_versions::classify(api_version, kind, None) else {
+        return "ensure CRDs are installed first".to_owned();
+    };
+    let further_changes = match api_versions::removed_in(api_version, kind).map(|_| kind) {
+        Some("DaemonSet" | "Deployment" | "ReplicaSet" | "StatefulSet") => ", which requires spec.selector",
+        Some("Ingress") => ", in which a path has a pathType, and a backend has service.name and service.port",
+        _ => "",
+    };
+    problem + further_changes
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn removed_api_version_is_refused_with_its_replacement() {
+        for (api_version, kind, expected) in [
+            ("apps/v1beta1", "Deployment", "1.16; use apiVersion apps/v1, which requires spec.selector"),
+            ("batch/v1beta1", "CronJob", "1.25; use apiVersion batch/v1"),
+            ("extensions/v1beta1", "Ingress", "networking.k8s.io/v1, in which a path has a pathType"),
+            ("example.com/v1", "Robot", "ensure CRDs are installed first"),
+        ] {
+            assert!(unknown_kind_hint(api_version, kind).contains(expected), "{kind}");
+        }
+    }
 
     #[test]
     fn filename_expands_commas_and_globs() {

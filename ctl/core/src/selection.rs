@@ -165,9 +165,8 @@ pub async fn select(
         if query.field_selector.is_some() {
             return Err(Failure::error("--field-selector cannot be used with -f"));
         }
-        let selector = Selector::parse(query.selector.unwrap_or_default()).map_err(Failure::error)?;
-        let mut documents = manifests::read(context, &files.filename, Depth::of(files.recursive), failures).await?;
-        documents.retain(|document| selector.matches(&document.labels()));
+        let depth = Depth::of(files.recursive);
+        let documents = manifests::read(context, &files.filename, depth, query.selector, failures).await?;
         let selected = documents
             .iter()
             .map(|document| Selected { resource: document.object(), file: Some(document.file.clone()) });
@@ -192,6 +191,20 @@ pub async fn select(
         let reference =
             |object: &Object| ResourceRef::object(target.kind, &object.meta().namespace, &object.meta().name);
         selected.extend(objects.iter().map(|object| Selected { resource: reference(object), file: None }));
+    }
+    Ok(selected)
+}
+
+/// Like [`select`], but fails if nothing is selected. `command` is the command name to use in the error.
+pub async fn select_required(
+    context: &Context,
+    query: Query<'_>,
+    command: &str,
+    failures: &mut Vec<Failure>,
+) -> Result<Vec<Selected>, Failure> {
+    let selected = select(context, query, failures).await?;
+    if selected.is_empty() && failures.is_empty() {
+        return Err(Failure::error(format!("no objects passed to {command}")));
     }
     Ok(selected)
 }

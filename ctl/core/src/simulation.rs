@@ -21,7 +21,7 @@ thread_local! {
 #[must_use]
 pub fn simulated() -> LocalBoxFuture<'static, u8> {
     Box::pin(async {
-        let matches = PARSER.with_borrow_mut(|parser| parser.try_get_matches_from_mut(process::args()));
+        let matches = PARSER.with_borrow_mut(|parser| cli::get_matches(parser, process::args()));
         let cli = match matches.and_then(|matches| Cli::from_matches(&matches)) {
             Ok(cli) => cli,
             Err(error) => return crate::report_usage(error),

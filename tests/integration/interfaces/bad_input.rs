@@ -82,7 +82,7 @@ fn bad_manifests() -> Vec<(String, &'static str)> {
         (
             deployment("replicas: 1").replace("kind: Deployment", "kind: Deploymint"),
             "error: resource mapping not found for name: \"k3\" namespace: \"\" from \"STDIN\": no matches for kind \"Deploymint\" in version \
-             \"apps/v1\"\nensure CRDs are installed first",
+             \"apps/v1\"\napps/v1 has no kind Deploymint; use kind Deployment with apiVersion apps/v1",
         ),
         (
             "apiVersion: v1\nkind: Service\nmetadata: {name: s1}\nspec: {type: Bogus}\n".to_owned(),

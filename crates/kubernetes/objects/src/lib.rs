@@ -4,10 +4,12 @@
 //! - [`pod_references`] lists the objects that a pod names.
 //! - [`difference`] compares two versions of an object, and [`pointer`](mod@pointer) addresses their fields.
 //! - [`variables`] expands `$(NAME)`. The kubelet uses it too.
+//! - [`api_versions`] names the replacement of a removed API version. `squall apply` uses it too.
 //! - [`hosts`] decides which Service a host name means.
 //! - [`admission`] matches requests to webhooks, and evaluates admission policies. The apiserver uses it too.
 
 pub mod admission;
+pub mod api_versions;
 pub mod difference;
 pub mod escape;
 pub mod hosts;

@@ -94,7 +94,6 @@ pub use profile::summary::{ContainerProfile, Profile};
 pub use profile::traffic::Entry;
 pub use programs::{ProgramPolicy, SIMULATED_PROGRAM};
 pub use queries::UnreadyAddresses;
-pub use reading::api_versions::removed_in;
 pub use reading::autoscalers::Autoscaler;
 pub use reading::documents::secret_forms;
 pub use requests::{MAX_GRPC_STATUS, Traffic};

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, Subcommand, ValueEnum};
 use squall_lab::help::examples;
 
-use super::write::ChangeArgs;
+use super::write::CreationArgs;
 
 /// The policy rule of a role.
 #[derive(Debug, Args)]
@@ -28,7 +28,7 @@ pub struct CreateRoleArgs {
     #[command(flatten)]
     pub rule: RuleArgs,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -44,7 +44,7 @@ pub struct CreateClusterRoleArgs {
     #[arg(long, conflicts_with_all = ["verb", "resource", "resource_name", "non_resource_url"])]
     pub aggregation_rule: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -67,7 +67,7 @@ pub struct CreateBindingArgs {
     #[arg(long)]
     pub serviceaccount: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -127,6 +127,9 @@ pub struct CanIArgs {
     pub resource: Option<String>,
     /// Check access to only the object with this name
     pub name: Option<String>,
+    /// Subresource to check, like log or scale; the resource is then TYPE or TYPE/NAME
+    #[arg(long, conflicts_with = "list")]
+    pub subresource: Option<String>,
     /// Check all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,

@@ -5,7 +5,7 @@ use squall_lab::help::examples;
 
 use super::{
     ChangeArgs, CreateBindingArgs, CreateClusterRoleArgs, CreateConfigMapArgs, CreateRoleArgs, CreateSecretCommand,
-    CreateTokenArgs, ManifestArgs,
+    CreateTokenArgs, CreationArgs, ManifestArgs,
 };
 
 #[derive(Debug, Args)]
@@ -17,6 +17,9 @@ pub struct CreateArgs {
     pub manifests: ManifestArgs,
     #[command(flatten)]
     pub change: ChangeArgs,
+    /// Create only the objects that match this label selector
+    #[arg(short = 'l', long)]
+    pub selector: Option<String>,
     /// Save the manifest in the object's last-applied annotation, as apply does
     #[arg(long)]
     pub save_config: bool,
@@ -30,7 +33,7 @@ pub enum CreateCommand {
         /// Name of the namespace
         name: String,
         #[command(flatten)]
-        change: ChangeArgs,
+        creation: CreationArgs,
     },
     /// Create a deployment
     #[command(visible_alias = "deploy")]
@@ -50,7 +53,7 @@ pub enum CreateCommand {
         /// Name of the service account
         name: String,
         #[command(flatten)]
-        change: ChangeArgs,
+        creation: CreationArgs,
     },
     /// Request a token or a kubeconfig for a service account
     #[command(after_help = examples(&[
@@ -119,7 +122,7 @@ pub struct CreateDeploymentArgs {
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -141,7 +144,7 @@ pub struct CreateIngressArgs {
     #[arg(long, value_name = "KEY=VALUE")]
     pub annotation: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -158,7 +161,7 @@ pub struct CreateJobArgs {
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -178,7 +181,7 @@ pub struct CreateCronJobArgs {
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -222,7 +225,7 @@ pub struct CreateServiceArgs {
     #[arg(long, value_delimiter = ',')]
     pub tcp: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -236,7 +239,7 @@ pub struct CreateQuotaArgs {
     #[arg(long, value_name = "SCOPE,...")]
     pub scopes: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -253,7 +256,7 @@ pub struct CreateBudgetArgs {
     #[arg(long, value_name = "PODS")]
     pub max_unavailable: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -273,5 +276,5 @@ pub struct CreatePriorityClassArgs {
     #[arg(long, value_name = "POLICY", default_value = "PreemptLowerPriority")]
     pub preemption_policy: String,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }

@@ -3,7 +3,7 @@
 use clap::{Args, Subcommand};
 use squall_lab::help::examples;
 
-use super::ChangeArgs;
+use super::CreationArgs;
 
 /// The sources of the entries of a ConfigMap or Secret.
 #[derive(Debug, Default, Args)]
@@ -26,7 +26,7 @@ pub struct CreateConfigMapArgs {
     #[command(flatten)]
     pub entries: EntryArgs,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -53,7 +53,7 @@ pub struct CreateSecretArgs {
     #[arg(long = "type", value_name = "TYPE")]
     pub secret_type: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -67,7 +67,7 @@ pub struct CreateTlsSecretArgs {
     #[arg(long, value_name = "FILE")]
     pub key: String,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -90,5 +90,5 @@ pub struct CreateRegistrySecretArgs {
     #[arg(long, value_name = "FILE")]
     pub from_file: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }

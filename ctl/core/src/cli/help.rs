@@ -87,6 +87,11 @@ pub fn command() -> Command {
     hide_unused_flags(Cli::command()).help_template(template).mut_subcommands(shorten)
 }
 
+/// Returns whether kubectl has a top-level command with this name too.
+pub fn is_kubectl_command(name: &str) -> bool {
+    KUBECTL_GROUPS.iter().any(|(_, names)| names.contains(&name))
+}
+
 /// Puts the examples of `test` first, and makes its `-h` fit on one screen.
 fn with_short_help(test: Command) -> Command {
     let (header, literal) = (*test.get_styles().get_header(), *test.get_styles().get_literal());

@@ -1,13 +1,15 @@
-//! Adds hints to clap's usage errors: a command with a similar spelling, or a note that only kubectl has the command.
+//! Adds hints to clap's usage errors: a command with a similar spelling, or a note that only kubectl has the command or
+//! the flag.
 
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use squall_api::spelling::nearest;
 
-use super::command;
+use super::help::is_kubectl_command;
+use super::{command, kubectl_flags};
 
 /// The kubectl commands that Squall does not implement.
-const KUBECTL_ONLY_COMMANDS: [&str; 29] = [
+const KUBECTL_ONLY_COMMANDS: [&str; 30] = [
     "alpha",
     "api-versions",
     "apply edit-last-applied",
@@ -30,6 +32,7 @@ const KUBECTL_ONLY_COMMANDS: [&str; 29] = [
     "cp",
     "debug",
     "exec",
+    "kuberc",
     "kustomize",
     "options",
     "plugin",
@@ -50,12 +53,16 @@ pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
     let mut root = command();
     root.build();
     let (parent, path) = parent(&root, args, &word);
-    if KUBECTL_ONLY_COMMANDS.contains(&path.as_str()) {
+    let line = format!("{path} {word}").trim_start().to_owned();
+    let is_unsupported_flag = error.kind() == ErrorKind::UnknownArgument
+        && path.split_whitespace().next().is_none_or(is_kubectl_command)
+        && kubectl_flags::is_unsupported(&path, &word);
+    if is_unsupported_flag || KUBECTL_ONLY_COMMANDS.contains(&line.as_str()) {
         let message = format!(
-            "'{path}' is only available in kubectl, which works with the same cluster: kubectl --kubeconfig \
-             .squall/kubeconfig {path}"
+            "'{line}' is not supported. It is only available in kubectl, which works with the same cluster: kubectl \
+             --kubeconfig .squall/kubeconfig {line}"
         );
-        return root.error(ErrorKind::InvalidSubcommand, message);
+        return parent.clone().error(error.kind(), message);
     }
     // clap's own similarity measure suggests `test` for `gte`, so use edit distance instead.
     if subcommand.is_some() {
@@ -68,18 +75,18 @@ pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
     error
 }
 
-/// Finds the command that received the argument `unknown`. Also returns the full command path, including that argument.
-/// For example, `create secert` returns the `create` command and the path "create secert".
+/// Finds the command that received the argument `unknown`, and its path. For example, `create cm --edit` returns the
+/// path "create configmap".
 fn parent<'a>(root: &'a Command, args: &[String], unknown: &str) -> (&'a Command, String) {
     let mut parent = root;
-    let mut path = String::new();
+    let mut path = Vec::new();
     for word in args.iter().take_while(|word| *word != unknown) {
         if let Some(next) = parent.find_subcommand(word) {
             parent = next;
-            path.push_str(&format!("{word} "));
+            path.push(next.get_name());
         }
     }
-    (parent, path + unknown)
+    (parent, path.join(" "))
 }
 
 #[cfg(test)]
@@ -103,6 +110,19 @@ mod tests {
             assert!(message.contains("similar subcommand") && message.contains(suggestion), "{message}");
         }
         assert!(!error_text("frobnicate").contains("similar"));
+    }
+
+    #[test]
+    fn only_flags_of_kubectl_are_called_unsupported() {
+        for (line, expected) in [
+            ("run a -it --image=b", true),
+            ("create cm a --append-hash=true", true),
+            ("--cache-dir x get po", true),
+            ("get po --edit", false),
+            ("cluster up --local", false),
+        ] {
+            assert_eq!(error_text(line).contains("is not supported"), expected, "{line}");
+        }
     }
 
     #[test]

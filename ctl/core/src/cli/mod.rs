@@ -11,6 +11,7 @@ mod help;
 mod hints;
 mod image;
 mod intent;
+mod kubectl_flags;
 mod lab;
 mod node;
 mod parse;
@@ -62,6 +63,7 @@ pub use help::{DEFINITION, command};
 pub use hints::with_hint;
 pub use image::ImageCommand;
 pub use intent::Intent;
+pub(crate) use kubectl_flags::get_matches;
 pub use lab::{DoctorArgs, LabArgs, SoakArgs, StatusOutput};
 pub use node::{CordonArgs, DrainArgs, TaintArgs};
 pub use read::{
@@ -80,8 +82,9 @@ pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};
 pub use why::WhyArgs;
 pub use write::{
-    ApplyArgs, ApplyCommand, AutoscaleArgs, ChangeArgs, DeleteArgs, DryRun, EditArgs, ExposeArgs, FileArgs,
-    ManifestArgs, MetadataArgs, PatchArgs, PatchType, ReplaceArgs, RunArgs, ScaleArgs, Subresource,
+    ApplyArgs, ApplyCommand, AutoscaleArgs, ChangeArgs, CreationArgs, DeleteArgs, DeletionArgs, DryRun, EditArgs,
+    ExposeArgs, FileArgs, ManifestArgs, MetadataArgs, PatchArgs, PatchType, ReplaceArgs, RunArgs, ScaleArgs,
+    Subresource,
 };
 
 /// A Raft-replicated, Kubernetes-compatible cluster of gRPC processes that you break on purpose.
@@ -314,6 +317,8 @@ pub enum ChangeCommand {
     #[command(after_help = examples(&[
         "apply -f examples/chapter/kubia-deployment-v2.yaml",
         "apply --server-side -f kubia.yaml",
+        "apply --force -f kubia.yaml    recreate the objects that cannot be patched",
+        "apply --prune -l app=kubia -f manifests/",
         "apply view-last-applied deployment kubia",
     ]))]
     Apply(ApplyArgs),
@@ -398,7 +403,7 @@ pub enum ConfigCommand {
     CurrentContext,
     /// List all contexts
     GetContexts,
-    /// Set the default namespace of a context
+    /// Set the default namespace, the cluster or the user of a context
     ///
     /// For example, "config set-context --current --namespace=shop" makes shop the default namespace of the current
     /// context.

@@ -7,7 +7,9 @@ use std::time::Duration;
 use clap::{ArgMatches, CommandFactory, FromArgMatches};
 use squall_api::duration;
 
-use super::{ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, scope};
+use super::{
+    ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, get_matches, scope,
+};
 
 /// The name under which kubectl looks for the plugin.
 const PLUGIN_NAME: &str = "kubectl-why";
@@ -21,9 +23,9 @@ impl Cli {
             args.insert(1, "why".into());
         }
         // Preparing the help of all commands takes longer than most commands do, so that waits until it is needed.
-        let matches = Self::command().try_get_matches_from(&args).or_else(|_| {
-            let with_help = if runs_why { as_plugin(command()) } else { command() };
-            with_help.try_get_matches_from(&args)
+        let matches = get_matches(&mut Self::command(), args.clone()).or_else(|_| {
+            let mut with_help = if runs_why { as_plugin(command()) } else { command() };
+            get_matches(&mut with_help, args)
         });
         let mut cli = Self::from_matches(&matches?)?;
         cli.global.is_kubectl_plugin = is_plugin;

@@ -205,6 +205,24 @@ pub struct DiffArgs {
     /// Search directories recursively
     #[arg(short = 'R', long)]
     pub recursive: bool,
+    /// Compare only the objects that match this label selector
+    #[arg(short = 'l', long)]
+    pub selector: Option<String>,
+    /// Show what server-side apply would change
+    #[arg(long)]
+    pub server_side: bool,
+    /// With --server-side: take ownership of fields that other managers own
+    #[arg(long, requires = "server_side")]
+    pub force_conflicts: bool,
+    /// Name of the field manager that would own the written fields
+    #[arg(long, value_name = "NAME")]
+    pub field_manager: Option<String>,
+    /// Compare the managed fields too
+    #[arg(long)]
+    pub show_managed_fields: bool,
+    /// Show the values of secrets instead of masking them
+    #[arg(long)]
+    pub show_secrets: bool,
 }
 
 #[derive(Debug, Args)]
@@ -212,7 +230,7 @@ pub struct ExplainArgs {
     /// Type or field to describe, as TYPE or TYPE.FIELD.FIELD
     pub field_path: String,
     /// Show nested fields too
-    #[arg(long)]
+    #[arg(short = 'R', long)]
     pub recursive: bool,
 }
 

@@ -164,6 +164,7 @@ fn has_effect(path: &str, flag: &Arg) -> bool {
     let scope = Scope::of(path);
     match flag.get_long().unwrap_or_default() {
         "namespace" => nearest(&NAMESPACES, path).unwrap_or(scope == Scope::Api),
+        "cluster" | "user" if path == "config set-context" => true,
         other => scope.uses(other),
     }
 }

@@ -34,6 +34,9 @@ pub enum SetCommand {
 pub struct SetEnvArgs {
     #[command(flatten)]
     pub set: SetArgs,
+    /// Variable to set, as KEY=VALUE, or to remove, as KEY-; may be repeated
+    #[arg(short, long, value_name = "KEY=VALUE")]
+    pub env: Vec<String>,
     /// List the environment variables
     #[arg(long)]
     pub list: bool,

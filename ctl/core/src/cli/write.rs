@@ -6,11 +6,13 @@ use std::time::Duration;
 use clap::{Args, Subcommand, ValueEnum};
 
 use super::SelectArgs;
+use super::kubectl_flags::only_true;
 
 /// Whether a change is applied or only validated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum DryRun {
     /// Apply the change
+    #[default]
     None,
     /// Do not send the change
     Client,
@@ -19,7 +21,7 @@ pub enum DryRun {
 }
 
 /// Flags of every command that changes objects.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct ChangeArgs {
     /// Validate the change without applying it
     #[arg(long, value_enum, default_value_t = DryRun::None, num_args = 0..=1, default_missing_value = "client", require_equals = true)]
@@ -33,6 +35,39 @@ pub struct ChangeArgs {
     /// Name of the field manager that owns the written fields
     #[arg(long, value_name = "NAME")]
     pub field_manager: Option<String>,
+    /// Show the managed fields in JSON and YAML
+    #[arg(long)]
+    pub show_managed_fields: bool,
+}
+
+/// Flags of every command that builds a new object from its arguments.
+#[derive(Debug, Default, Args)]
+pub struct CreationArgs {
+    #[command(flatten)]
+    pub change: ChangeArgs,
+    /// Save the manifest in the object's last-applied annotation, as apply does
+    #[arg(long)]
+    pub save_config: bool,
+    /// How to treat unknown fields
+    #[arg(long, value_name = "strict|warn|ignore", default_value = "strict", num_args = 0..=1, default_missing_value = "strict", require_equals = true)]
+    pub validate: String,
+}
+
+/// Flags for the deletions that `apply` and `replace` make.
+#[derive(Debug, Args)]
+pub struct DeletionArgs {
+    /// How to delete the dependents of a deleted object
+    #[arg(long, value_name = "background|foreground|orphan", default_value = "background", num_args = 0..=1, default_missing_value = "background", require_equals = true)]
+    pub cascade: String,
+    /// Seconds that a deleted pod has to terminate
+    #[arg(long, allow_negative_numbers = true)]
+    pub grace_period: Option<i64>,
+    /// Wait until deleted objects are gone, as --force always does; this does not wait for a rollout
+    #[arg(long)]
+    pub wait: bool,
+    /// Stop waiting for a deleted object after this long [default: 5m]
+    #[arg(long, value_parser = squall_api::duration::parse)]
+    pub timeout: Option<Duration>,
 }
 
 /// Flags that select objects by their manifest files.
@@ -75,6 +110,26 @@ pub struct ApplyArgs {
     /// With --server-side: take ownership of fields that other managers own
     #[arg(long)]
     pub force_conflicts: bool,
+    /// Apply and prune only the objects that match this label selector
+    #[arg(short = 'l', long)]
+    pub selector: Option<String>,
+    /// Delete an object and create it again if its patch is invalid, such as after a change to an immutable field
+    #[arg(long)]
+    pub force: bool,
+    /// Delete applied objects that are no longer in the files; requires --selector or --all
+    #[arg(long)]
+    pub prune: bool,
+    /// With --prune: prune regardless of labels
+    #[arg(long)]
+    pub all: bool,
+    /// With --prune: prune this kind instead of the default kinds, like core/v1/ConfigMap; may be repeated
+    #[arg(long, value_name = "GROUP/VERSION/KIND")]
+    pub prune_allowlist: Vec<String>,
+    /// Overwrite values that were changed in the cluster; false is not supported
+    #[arg(long, value_name = "true", default_value_t = true, value_parser = only_true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
+    pub overwrite: bool,
+    #[command(flatten)]
+    pub deletion: DeletionArgs,
 }
 
 #[derive(Debug, Subcommand)]
@@ -99,9 +154,11 @@ pub struct ReplaceArgs {
     /// Delete existing objects and create them again
     #[arg(long)]
     pub force: bool,
-    /// With --force: seconds that a pod has to terminate
-    #[arg(long, allow_negative_numbers = true)]
-    pub grace_period: Option<i64>,
+    #[command(flatten)]
+    pub deletion: DeletionArgs,
+    /// Save the manifest in the object's last-applied annotation, as apply does
+    #[arg(long)]
+    pub save_config: bool,
 }
 
 #[derive(Debug, Args)]
@@ -215,7 +272,7 @@ pub struct RunArgs {
     #[arg(last = true)]
     pub arguments: Vec<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -258,7 +315,7 @@ pub struct ExposeArgs {
     #[arg(long, value_name = "AFFINITY")]
     pub session_affinity: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]
@@ -286,7 +343,7 @@ pub struct AutoscaleArgs {
     #[arg(long)]
     pub name: Option<String>,
     #[command(flatten)]
-    pub change: ChangeArgs,
+    pub creation: CreationArgs,
 }
 
 #[derive(Debug, Args)]

@@ -28,10 +28,11 @@ async fn can_i(context: &Context, args: CanIArgs) -> Result<(), Failure> {
     if resource.starts_with('/') {
         return report_review(&context.client.can_i_at(verb, resource).await?, args.quiet);
     }
-    let (type_name, subresource) = resource.split_once('/').unwrap_or((resource, ""));
+    let (type_name, after_slash) = resource.split_once('/').unwrap_or((resource, ""));
+    let (name, subresource) = args.subresource.as_deref().map_or(("", after_slash), |given| (after_slash, given));
     let kind = context.kind(type_name).await?;
     let namespace = selection::namespace_of(kind, context, Namespaces::of(args.all_namespaces));
-    let target = ResourceRef::object(kind, &namespace, &args.name.unwrap_or_default());
+    let target = ResourceRef::object(kind, &namespace, args.name.as_deref().unwrap_or(name));
     report_review(&context.client.can_i(verb, &target, subresource).await?, args.quiet)
 }
 

@@ -26,7 +26,7 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
         .ok_or_else(|| Failure::error("the resource type horizontalpodautoscalers is not available"))?;
     let mut failures = Vec::new();
     let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
-    let selected = selection::select(context, query, &mut failures).await?;
+    let selected = selection::select_required(context, query, "autoscale", &mut failures).await?;
     for object in selection::fetch_selected(context, selected, &mut failures).await? {
         let info = object.kind().info();
         let target = &object.meta().name;
@@ -47,7 +47,7 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
         let name = args.name.as_ref().unwrap_or(target);
         let autoscaler = json!({"apiVersion": kind.info().api_version(), "kind": kind.info().kind,
             "metadata": {"name": name}, "spec": spec});
-        create::create_and_report(context, kind, autoscaler, &args.change, "autoscaled").await?;
+        create::create_and_report(context, kind, autoscaler, &args.creation, "autoscaled").await?;
     }
     Failure::all(failures)
 }

@@ -33,13 +33,18 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
                 (None, true) => current(&config)?.to_owned(),
                 _ => return Err(Failure::error("name a context, or use --current")),
             };
-            let namespace =
-                global.namespace.clone().ok_or_else(|| Failure::error("nothing to set: use --namespace=NAME"))?;
+            let Global { namespace, connection, .. } = global;
+            let fields = [("namespace", namespace), ("cluster", &connection.cluster), ("user", &connection.user)];
+            let fields: Vec<(String, Value)> =
+                fields.iter().filter_map(|(key, value)| Some(((*key).to_owned(), value.as_deref()?.into()))).collect();
+            if fields.is_empty() {
+                return Err(Failure::error("nothing to set: use --namespace=NAME"));
+            }
             // As in kubectl, the change goes to the first file that defines the context.
             let changed = paths.iter().zip(&mut documents).find_map(|(path, document)| {
                 let contexts = document.get_mut("contexts")?.as_array_mut()?;
                 let context = contexts.iter_mut().find(|context| context["name"] == name.as_str())?;
-                context.get_mut("context")?.as_object_mut()?.insert("namespace".to_owned(), namespace.as_str().into());
+                context.get_mut("context")?.as_object_mut()?.extend(fields.clone());
                 Some((path, manifest::to_yaml(document)))
             });
             let (path, changed) =

@@ -1,15 +1,42 @@
-//! `squall delete`.
+//! `squall delete`, and the deletions of `apply` and `replace`.
 
 use std::time::Duration;
 
 use squall_client::{Client, DeleteRequest, Event, ResourceRef, Selection, Watch};
 
-use crate::cli::{DeleteArgs, DryRun};
+use crate::cli::{DeleteArgs, DeletionArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::write_options;
 use crate::output::{Changes, line, line_error};
 use crate::selection::{self, Query};
+
+/// How long `apply` and `replace` wait for a deleted object without `--timeout`.
+const DEFAULT_DELETION_TIMEOUT: Duration = Duration::from_mins(5);
+
+/// How `apply` and `replace` delete an object.
+pub struct Deletion {
+    pub request: DeleteRequest,
+    timeout: Duration,
+}
+
+impl Deletion {
+    /// Fails if `--cascade` is invalid.
+    pub fn of(args: &DeletionArgs) -> Result<Self, Failure> {
+        let request = DeleteRequest {
+            propagation_policy: propagation_policy(&args.cascade)?.to_owned(),
+            grace_period_seconds: args.grace_period.filter(|seconds| *seconds >= 0),
+            ..DeleteRequest::default()
+        };
+        Ok(Self { request, timeout: args.timeout.filter(|limit| !limit.is_zero()).unwrap_or(DEFAULT_DELETION_TIMEOUT) })
+    }
+
+    /// Waits until the object with this uid is gone, or until the timeout.
+    pub async fn wait(&self, context: &Context, resource: &ResourceRef, uid: &str) -> Result<(), Failure> {
+        let gone = tokio::time::timeout(self.timeout, wait_gone(&context.client, resource, uid));
+        gone.await.map_err(|_| timed_out(resource))?
+    }
+}
 
 /// Deletes objects, and waits until they are gone.
 pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
@@ -51,11 +78,10 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
         let deadline = tokio::time::Instant::now().checked_add(limit);
         for (resource, uid) in waiting {
             let gone = wait_gone(&context.client, &resource, &uid);
-            let name = format!("{}/{}", resource.kind.info().plural, resource.name);
             match deadline {
                 Some(deadline) => match tokio::time::timeout_at(deadline, gone).await {
                     Ok(gone) => gone?,
-                    Err(_) => failures.push(Failure::error(format!("timed out waiting for the condition on {name}"))),
+                    Err(_) => failures.push(timed_out(&resource)),
                 },
                 None => gone.await?,
             }
@@ -64,8 +90,12 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
+fn timed_out(resource: &ResourceRef) -> Failure {
+    Failure::error(format!("timed out waiting for the condition on {}/{}", resource.kind.info().plural, resource.name))
+}
+
 /// Deletes an object. Returns its UID if the deletion is still in progress.
-async fn delete(
+pub async fn delete(
     context: &Context,
     resource: &ResourceRef,
     request: &DeleteRequest,
@@ -88,17 +118,20 @@ pub fn deleted_message(resource: &ResourceRef, verb: &str) -> String {
     format!("{} {:?} {verb}{namespace}", resource.kind.info().singular_group(), resource.name)
 }
 
+/// Translates `--cascade` to the value that the API uses.
+fn propagation_policy(cascade: &str) -> Result<&'static str, Failure> {
+    match cascade {
+        "background" | "true" => Ok("Background"),
+        "foreground" => Ok("Foreground"),
+        "orphan" | "false" => Ok("Orphan"),
+        other => Err(Failure::error(format!(
+            "invalid cascade value ({other}). Must be \"background\", \"foreground\", or \"orphan\""
+        ))),
+    }
+}
+
 fn delete_request(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
-    let propagation = match args.cascade.as_str() {
-        "background" | "true" => "Background",
-        "foreground" => "Foreground",
-        "orphan" | "false" => "Orphan",
-        other => {
-            return Err(Failure::error(format!(
-                "invalid cascade value ({other}). Must be \"background\", \"foreground\", or \"orphan\""
-            )));
-        }
-    };
+    let propagation = propagation_policy(&args.cascade)?;
     if args.force && args.grace_period.is_some_and(|seconds| seconds > 0) {
         return Err(Failure::error("--force and --grace-period greater than 0 cannot be specified together"));
     }

@@ -1,10 +1,10 @@
 //! `squall diff`: shows what `squall apply` would change.
 
-use serde_json::json;
+use serde_json::{Value, json};
 use similar::TextDiff;
-use squall_api::{Object, manifest, patch};
+use squall_api::{Kind, Object, manifest, patch};
 
-use super::apply::{LAST_APPLIED, normalize};
+use super::apply::{CLIENT_SIDE_MANAGER, LAST_APPLIED, SERVER_SIDE_MANAGER, normalize};
 use crate::cli::{DiffArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -19,13 +19,14 @@ const EXIT_ERROR: u8 = 2;
 /// Shows the differences. Exits with 0 if there are none, with 1 if there are differences, and with 2 on failure.
 pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
-    let documents = manifests::read(context, &args.filename, Depth::of(args.recursive), &mut failures)
-        .await
-        .map_err(|f| f.with_code(EXIT_ERROR))?;
+    let documents =
+        manifests::read(context, &args.filename, Depth::of(args.recursive), args.selector.as_deref(), &mut failures)
+            .await
+            .map_err(|f| f.with_code(EXIT_ERROR))?;
     let mut differs = false;
     for mut document in documents {
         normalize(&mut document);
-        match difference(context, &document).await {
+        match difference(context, &args, &document).await {
             Ok(difference) => {
                 differs |= !difference.is_empty();
                 text(&difference);
@@ -37,32 +38,54 @@ pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
     if differs { Err(Failure::silent()) } else { Ok(()) }
 }
 
-async fn difference(context: &Context, document: &Document) -> Result<String, squall_client::Error> {
-    let options = write_options(DryRun::Server, None);
-    let live = selection::get(&context.client, document.kind, &document.namespace, document.name()).await;
-    let (before, after) = match live {
-        Ok(live) => {
+async fn difference(context: &Context, args: &DiffArgs, document: &Document) -> Result<String, squall_client::Error> {
+    let default_manager = if args.server_side { SERVER_SIDE_MANAGER } else { CLIENT_SIDE_MANAGER };
+    let options = write_options(DryRun::Server, Some(args.field_manager.as_deref().unwrap_or(default_manager)));
+    let live = match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
+        Err(error) if error.is_not_found() => None,
+        live => Some(live?),
+    };
+    let reply = match &live {
+        _ if args.server_side => {
+            let bytes = document.json.to_string().into_bytes();
+            context.client.apply(&document.object(), bytes, args.force_conflicts, options).await?
+        }
+        Some(live) => {
             let applied = live.meta().annotations.get(LAST_APPLIED);
             let original = applied.and_then(|text| serde_json::from_str(text).ok()).unwrap_or_else(|| json!({}));
             let patch = patch::three_way(document.kind, &original, &document.json, &live.to_json());
             let bytes = patch.to_string().into_bytes();
-            let reply = context.client.patch_as(&document.object(), patch_type(document.kind), bytes, options).await?;
-            (yaml(&live), yaml(&reply.object()?))
+            context.client.patch_as(&document.object(), patch_type(document.kind), bytes, options).await?
         }
-        Err(error) if error.is_not_found() => {
-            let reply = context.client.create(&document.collection(), document.manifest(), options).await?;
-            (String::new(), yaml(&reply.object()?))
-        }
-        Err(error) => return Err(error),
+        None => context.client.create(&document.collection(), document.manifest(), options).await?,
     };
+    let json = |object: &Object| json_of(object, ManagedFields::of(args.show_managed_fields));
+    let mut before = live.as_ref().map(json).unwrap_or_default();
+    let mut after = json(&reply.object()?);
+    if document.kind == Kind::Secret && !args.show_secrets {
+        (before, after) = (masked(&before, &after, "*** (before)"), masked(&after, &before, "*** (after)"));
+    }
+    let before = if live.is_some() { manifest::to_yaml(&before) } else { String::new() };
+    let after = manifest::to_yaml(&after);
     let info = document.kind.info();
     let parts = [info.group, info.version, info.kind, &document.namespace, document.name()];
     let name = parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<&str>>().join(".");
     Ok(unified(&before, &after, &format!("LIVE/{name}"), &format!("MERGED/{name}")))
 }
 
-fn yaml(object: &Object) -> String {
-    manifest::to_yaml(&json_of(object, ManagedFields::Hidden))
+/// Masks the values of a Secret, and its last applied manifest, which has them too. The mask is `changed` where `other`
+/// has a different value.
+fn masked(secret: &Value, other: &Value, changed: &str) -> Value {
+    let mut secret = secret.clone();
+    for map in ["/data", "/metadata/annotations"] {
+        for (key, value) in secret.pointer_mut(map).and_then(Value::as_object_mut).into_iter().flatten() {
+            if map == "/data" || key == LAST_APPLIED {
+                let differs = other.pointer(map).and_then(|map| map.get(key)).is_some_and(|other| other != value);
+                *value = if differs { changed } else { "***" }.into();
+            }
+        }
+    }
+    secret
 }
 
 /// Returns the differences between two texts in `diff -u` format, or an empty string if there are none.

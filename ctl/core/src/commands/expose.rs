@@ -23,7 +23,7 @@ pub async fn run(context: &Context, args: ExposeArgs) -> Result<(), Failure> {
     let selected = selection::select(context, query, &mut failures).await?;
     for object in selection::fetch_selected(context, selected, &mut failures).await? {
         let service = service(object, &args)?;
-        create::create_and_report(context, Kind::Service, service, &args.change, "exposed").await?;
+        create::create_and_report(context, Kind::Service, service, &args.creation, "exposed").await?;
     }
     Failure::all(failures)
 }

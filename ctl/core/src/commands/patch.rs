@@ -29,7 +29,7 @@ pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
         manifest::parse(&text).map_err(|problem| Failure::error(format!("unable to parse {text:?}: {problem}")))?;
     let mut failures = Vec::new();
     let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
-    for selected in selection::select(context, query, &mut failures).await? {
+    for selected in selection::select_required(context, query, "patch", &mut failures).await? {
         if let Err(failure) = patch_one(context, &args, &changes, &selected.resource, &patch).await {
             failures.push(failure);
         }

@@ -1,13 +1,13 @@
 //! `squall replace`: replaces objects with those in files.
 
 use squall_api::{Object, manifest};
-use squall_client::{DeleteRequest, Error};
+use squall_client::Error;
 
 use super::apply::{LAST_APPLIED, set_last_applied};
 use super::change_cause::{
     CHANGE, CHANGE_CAUSE, Cause, command_line, record_change_in_manifest, warn_record_deprecated,
 };
-use super::delete;
+use super::delete::{self, Deletion};
 use super::patch::template_change_patch;
 use crate::cli::{DryRun, ReplaceArgs};
 use crate::context::Context;
@@ -20,21 +20,28 @@ use crate::selection;
 /// Replaces each object; continues after a failure.
 pub async fn run(context: &Context, args: ReplaceArgs) -> Result<(), Failure> {
     warn_record_deprecated(Cause::of(args.change.record));
-    if args.grace_period.is_some() && !args.force {
+    if args.deletion.grace_period.is_some() && !args.force {
         return Err(Failure::error("--grace-period must have --force specified"));
     }
+    if args.deletion.timeout.is_some_and(|limit| !limit.is_zero()) && !args.force {
+        return Err(Failure::error("--timeout must have --force specified"));
+    }
+    let deletion = Deletion::of(&args.deletion)?;
     let changes = Changes::of(&args.change)?;
     let validation = manifests::validation(&args.manifests.validate)?;
     let mut failures = Vec::new();
-    let documents = manifests::read_required(context, &args.manifests, "replace", &mut failures).await?;
+    let documents = manifests::read_required(context, &args.manifests, None, "replace", &mut failures).await?;
     if args.force && changes.dry_run == DryRun::None {
         for document in &documents {
-            remove(context, document, args.grace_period, &changes, &mut failures).await?;
+            remove(context, document, &deletion, &changes, &mut failures).await?;
         }
     }
     for mut document in documents {
         let mut options = write_options(changes.dry_run, args.change.field_manager.as_deref());
         validation.clone_into(&mut options.field_validation);
+        if args.save_config {
+            set_last_applied(&mut document);
+        }
         match put(context, &mut document, &args, &changes, options).await {
             Ok(object) => changes.report(&object, "replaced")?,
             Err(error) => failures.push(Failure::api_with_file(&error, "replacing", &document.file)),
@@ -46,20 +53,15 @@ pub async fn run(context: &Context, args: ReplaceArgs) -> Result<(), Failure> {
 async fn remove(
     context: &Context,
     document: &Document,
-    grace_period: Option<i64>,
+    deletion: &Deletion,
     changes: &Changes,
     failures: &mut Vec<Failure>,
 ) -> Result<(), Failure> {
-    let request = DeleteRequest {
-        propagation_policy: "Background".to_owned(),
-        grace_period_seconds: grace_period.filter(|seconds| *seconds >= 0),
-        ..DeleteRequest::default()
-    };
-    match context.client.delete(&document.object(), request).await {
-        Ok(reply) => {
+    match delete::delete(context, &document.object(), &deletion.request, DryRun::None).await {
+        Ok(pending_uid) => {
             changes.print_line(&delete::deleted_message(&document.object(), "deleted"));
-            if !reply.deleted {
-                delete::wait_gone(&context.client, &document.object(), &reply.object()?.meta().uid).await?;
+            if let Some(uid) = pending_uid {
+                deletion.wait(context, &document.object(), &uid).await?;
             }
         }
         Err(error) if error.is_not_found() => {}

@@ -23,10 +23,10 @@ pub async fn run(context: &Context, args: RunArgs) -> Result<(), Failure> {
     };
     let pod = pod(&args, &labels)?;
     if let Some(port) = args.port.filter(|_| args.expose) {
-        create::create_and_report(context, Kind::Service, service(&args.name, port, &labels), &args.change, CREATED)
+        create::create_and_report(context, Kind::Service, service(&args.name, port, &labels), &args.creation, CREATED)
             .await?;
     }
-    create::create_and_report(context, Kind::Pod, pod, &args.change, CREATED).await
+    create::create_and_report(context, Kind::Pod, pod, &args.creation, CREATED).await
 }
 
 fn pod(args: &RunArgs, labels: &Pairs) -> Result<Value, Failure> {

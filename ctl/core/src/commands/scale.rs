@@ -25,7 +25,7 @@ pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
     let changes = Changes::of(&args.change)?;
     let mut failures = Vec::new();
     let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
-    for selected in selection::select(context, query, &mut failures).await? {
+    for selected in selection::select_required(context, query, "scale", &mut failures).await? {
         if let Err(failure) = scale(context, &args, &changes, &selected.resource).await {
             failures.push(failure);
         }

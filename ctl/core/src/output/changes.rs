@@ -10,6 +10,7 @@ use crate::failure::Failure;
 #[derive(Debug, Clone)]
 pub struct Changes {
     format: Format,
+    managed_fields: bool,
     /// The dry run mode, which is noted at the end of each line.
     pub dry_run: DryRun,
 }
@@ -17,12 +18,12 @@ pub struct Changes {
 impl Changes {
     /// Reads the format and the dry run mode from the flags.
     pub fn of(args: &ChangeArgs) -> Result<Self, Failure> {
-        Self::new(args.output.as_deref(), args.dry_run)
+        Ok(Self { managed_fields: args.show_managed_fields, ..Self::new(args.output.as_deref(), args.dry_run)? })
     }
 
     /// Fails if the format is unknown.
     pub fn new(output: Option<&str>, dry_run: DryRun) -> Result<Self, Failure> {
-        Ok(Self { format: Format::parse(output)?, dry_run })
+        Ok(Self { format: Format::parse(output)?, managed_fields: false, dry_run })
     }
 
     /// Prints a line such as `deployment.apps/kubia image updated`. If `-o` selects another format, prints the object
@@ -34,7 +35,7 @@ impl Changes {
         }
         print_objects(
             std::slice::from_ref(object),
-            PrintOptions { single: true, ..PrintOptions::default() },
+            PrintOptions { single: true, managed_fields: self.managed_fields, ..PrintOptions::default() },
             &self.format,
         )
     }

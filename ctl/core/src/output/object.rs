@@ -165,7 +165,7 @@ pub enum ManagedFields {
 
 impl ManagedFields {
     /// Converts the value of `--show-managed-fields`.
-    const fn of(shown: bool) -> Self {
+    pub const fn of(shown: bool) -> Self {
         if shown { Self::Shown } else { Self::Hidden }
     }
 }

@@ -11,11 +11,11 @@ use squall_api::{Kind, apply, manifest, meta};
 use squall_manifest_files::deploy_tool::{DeployTool, Program};
 use squall_manifest_files::quoted_input::without_quoted_input;
 use squall_manifest_files::target::{Document, Location, Objection, ObjectionKind, Target, TargetKind};
+use squall_objects::api_versions::{self, Unserved};
 use squall_workload::content::details::Content;
 use squall_workload::content::json::{items, text};
 use squall_workload::object::Object;
 
-use super::api_versions::{self, Unserved};
 use super::legacy_addresses;
 use crate::manifests::{Manifests, Problem, ProblemKind};
 

@@ -2,12 +2,15 @@
 //! object. Server-side apply merges by field ownership.
 
 mod migration;
+mod prune;
 
 use serde_json::{Value, json};
 use squall_api::{Object, manifest, patch};
+use squall_client::Reason;
 use squall_cluster::own_name;
 
 use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
+use super::delete::{self, Deletion};
 use crate::cli::{ApplyArgs, ApplyCommand, DryRun};
 use crate::context::{Context, FIELD_MANAGER};
 use crate::failure::Failure;
@@ -17,10 +20,10 @@ use crate::output::{Changes, indented, line, line_error, text, warnings};
 use crate::selection::{self, Namespaces};
 
 /// The default field manager for server-side apply.
-const SERVER_SIDE_MANAGER: &str = FIELD_MANAGER;
+pub const SERVER_SIDE_MANAGER: &str = FIELD_MANAGER;
 /// The default field manager for client-side apply. Other commands use a different manager, so that a migration to
 /// server-side apply takes over only the fields that apply wrote.
-const CLIENT_SIDE_MANAGER: &str = "ctl-client-side-apply";
+pub const CLIENT_SIDE_MANAGER: &str = "ctl-client-side-apply";
 /// The field manager that owns the last-applied annotation after a migration to server-side apply. The annotation is
 /// kept so that the user can return to client-side apply.
 const LAST_APPLIED_MANAGER: &str = "ctl-last-applied";
@@ -35,10 +38,9 @@ pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
     }
     warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
-    if args.server_side && changes.dry_run == DryRun::Client {
-        let hint = "did you mean --dry-run=server instead?";
-        return Err(Failure::error(format!("--dry-run=client doesn't work with --server-side ({hint})")));
-    }
+    check_flags(&args)?;
+    let deletion = Deletion::of(&args.deletion)?;
+    let kinds_to_prune = prune::kinds(context, &args).await?;
     let applier = Applier {
         changes: &changes,
         validation: manifests::validation(&args.manifests.validate)?,
@@ -49,7 +51,9 @@ pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
         cause: Cause::of(args.change.record),
     };
     let mut failures = Vec::new();
-    for mut document in manifests::read_required(context, &args.manifests, "apply", &mut failures).await? {
+    let mut objects = Vec::new();
+    let selector = args.selector.as_deref();
+    for mut document in manifests::read_required(context, &args.manifests, selector, "apply", &mut failures).await? {
         if document.name().is_empty() {
             failures.push(Failure::error(format!("from {}: cannot use generate name with apply", document.file)));
             continue;
@@ -60,14 +64,44 @@ pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
             applier.client_side(context, &mut document).await
         };
         match applied {
-            Ok((object, outcome)) => changes.report(&object, outcome)?,
-            Err(error) if args.server_side && error.is(squall_client::Reason::Conflict) => {
+            Ok((object, outcome)) => {
+                changes.report(&object, outcome)?;
+                objects.push(object);
+            }
+            Err(error) if args.force && (error.is(Reason::Invalid) || error.is(Reason::Conflict)) => {
+                match applier.recreate(context, &mut document, &deletion, &error).await {
+                    Ok(object) => changes.report(&object, "configured")?,
+                    Err(failure) => failures.push(failure),
+                }
+            }
+            Err(error) if args.server_side && error.is(Reason::Conflict) => {
                 failures.push(conflict_failure(&error));
             }
             Err(error) => failures.push(Failure::api_with_file(&error, "applying", &document.file)),
         }
     }
-    Failure::all(failures)
+    // An object that failed to apply would look as if it had been removed from the files.
+    Failure::all(failures)?;
+    prune::run(context, &args, &kinds_to_prune, &objects, &deletion).await
+}
+
+/// Refuses the combinations of flags that kubectl refuses.
+fn check_flags(args: &ApplyArgs) -> Result<(), Failure> {
+    let dry_run = args.change.dry_run;
+    let has_selector = args.selector.as_ref().is_some_and(|selector| !selector.trim().is_empty());
+    let refusals = [
+        (
+            args.server_side && dry_run == DryRun::Client,
+            "--dry-run=client doesn't work with --server-side (did you mean --dry-run=server instead?)",
+        ),
+        (args.force && args.server_side, "--force cannot be used with --server-side"),
+        (args.force && dry_run == DryRun::Server, "--dry-run=server cannot be used with --force"),
+        (args.all && has_selector, "cannot set --all and --selector at the same time"),
+        (args.prune && args.force, "--force cannot be used with --prune"),
+        (args.prune && !args.all && !has_selector, "--prune requires a label selector, or --all to prune everything"),
+        (args.prune && args.server_side, "--prune cannot be used with --server-side"),
+    ];
+    refusals.into_iter().find(|(applies, _)| *applies).map_or(Ok(()), |(_, message)| Err(Failure::error(message)))
 }
 
 struct Applier<'a> {
@@ -95,16 +129,7 @@ impl Applier<'_> {
         set_last_applied(document);
         let live = match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
             Ok(live) => live,
-            Err(error) if error.is_not_found() => {
-                manifest::remove_nulls(&mut document.json);
-                record_change_in_manifest(document.kind, &mut document.json, self.cause);
-                if self.changes.dry_run == DryRun::Client {
-                    return Ok((manifests::decode_locally(document.kind, document.json.clone())?, "created"));
-                }
-                let reply = context.client.create(&document.collection(), document.manifest(), self.options()).await?;
-                warnings(&reply.warnings);
-                return Ok((reply.object()?, "created"));
-            }
+            Err(error) if error.is_not_found() => return Ok((self.create(context, document).await?, "created")),
             Err(error) => return Err(error),
         };
         let mut patch = patch_for(document, &live);
@@ -125,6 +150,44 @@ impl Applier<'_> {
         let same =
             after.meta().resource_version == live.meta().resource_version && self.changes.dry_run == DryRun::None;
         Ok((after, if same { "unchanged" } else { "configured" }))
+    }
+
+    async fn create(&self, context: &Context, document: &mut Document) -> Result<Object, squall_client::Error> {
+        manifest::remove_nulls(&mut document.json);
+        record_change_in_manifest(document.kind, &mut document.json, self.cause);
+        if self.changes.dry_run == DryRun::Client {
+            return manifests::decode_locally(document.kind, document.json.clone());
+        }
+        let reply = context.client.create(&document.collection(), document.manifest(), self.options()).await?;
+        warnings(&reply.warnings);
+        reply.object()
+    }
+
+    /// Deletes an object and creates it from its manifest, after `refusal` of its patch. If the manifest itself is
+    /// invalid, creates the former object again.
+    async fn recreate(
+        &self,
+        context: &Context,
+        document: &mut Document,
+        deletion: &Deletion,
+        refusal: &squall_client::Error,
+    ) -> Result<Object, Failure> {
+        let resource = document.object();
+        let former = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
+        let mut former = former.map_err(|_| Failure::api_with_file(refusal, "applying", &document.file))?;
+        if let Some(uid) = delete::delete(context, &resource, &deletion.request, self.changes.dry_run).await? {
+            deletion.wait(context, &resource, &uid).await?;
+        }
+        let failure = match self.create(context, document).await {
+            Ok(object) => return Ok(object),
+            Err(error) => Failure::api_with_file(&error, "creating", &document.file),
+        };
+        former.meta_mut().resource_version.clear();
+        let former = squall_client::manifest(&former);
+        Err(failure.with_hint(match context.client.create(&document.collection(), former, self.options()).await {
+            Ok(_) => "--force deleted the object, and created it again as it was".to_owned(),
+            Err(error) => format!("--force deleted the object, and could not restore it: {error}"),
+        }))
     }
 
     async fn server_side(
@@ -169,7 +232,7 @@ impl Applier<'_> {
             let patch = migration::patch(&entries, &object.meta().resource_version).to_string().into_bytes();
             match context.client.patch_as(&document.object(), patch::JSON, patch, self.options()).await {
                 Ok(_) => return Ok(true),
-                Err(error) if error.is(squall_client::Reason::Conflict) && attempt < MAX_ATTEMPTS => {
+                Err(error) if error.is(Reason::Conflict) && attempt < MAX_ATTEMPTS => {
                     let kind = document.kind;
                     let namespace = &document.namespace;
                     object = selection::get(&context.client, kind, namespace, document.name()).await?;

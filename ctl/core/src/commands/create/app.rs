@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use squall_api::names::SUFFIX_ALPHABET;
 
 use super::object;
-use crate::cli::{ChangeArgs, CreateDeploymentArgs, CreateServiceArgs, CreateServiceCommand};
+use crate::cli::{CreateDeploymentArgs, CreateServiceArgs, CreateServiceCommand, CreationArgs};
 use crate::commands::set::warn_about_image;
 use crate::failure::Failure;
 
@@ -49,7 +49,7 @@ fn container_name(image: &str) -> String {
     format!("{}-{suffix}", name.replace(['_', '.'], "-"))
 }
 
-pub fn service(command: CreateServiceCommand) -> Result<(Value, ChangeArgs), Failure> {
+pub fn service(command: CreateServiceCommand) -> Result<(Value, CreationArgs), Failure> {
     let (service_type, args, extra_field): (&str, CreateServiceArgs, Option<(&str, Value)>) = match command {
         CreateServiceCommand::Clusterip { service, clusterip } => {
             ("ClusterIP", service, clusterip.map(|address| ("clusterIP", address.into())))
@@ -62,7 +62,7 @@ pub fn service(command: CreateServiceCommand) -> Result<(Value, ChangeArgs), Fai
             ("ExternalName", service, Some(("externalName", external_name.into())))
         }
     };
-    Ok((build_service(service_type, &args, extra_field)?, args.change))
+    Ok((build_service(service_type, &args, extra_field)?, args.creation))
 }
 
 fn build_service(
@@ -102,7 +102,6 @@ fn port(text: &str) -> Result<Value, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::DryRun;
 
     #[test]
     fn containers_are_named_after_their_images() {
@@ -119,9 +118,9 @@ mod tests {
     }
 
     fn build_spec(service_type: &str, tcp: &[&str], extra_field: Option<(&str, Value)>) -> Result<Value, String> {
-        let change = ChangeArgs { dry_run: DryRun::None, output: None, record: false, field_manager: None };
+        let creation = CreationArgs::default();
         let tcp = tcp.iter().map(|port| (*port).to_owned()).collect();
-        let args = CreateServiceArgs { name: "web".to_owned(), tcp, change };
+        let args = CreateServiceArgs { name: "web".to_owned(), tcp, creation };
         build_service(service_type, &args, extra_field)
             .map(|build_spec| build_spec["spec"].clone())
             .map_err(|failure| failure.text())

@@ -13,8 +13,8 @@ use squall_platform::process;
 
 use super::object;
 use crate::cli::{
-    ChangeArgs, CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand,
-    CreateTlsSecretArgs, EntryArgs,
+    CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand, CreateTlsSecretArgs,
+    CreationArgs, EntryArgs,
 };
 use crate::failure::Failure;
 
@@ -34,11 +34,11 @@ pub fn config_map(args: &CreateConfigMapArgs) -> Result<Value, Failure> {
     Ok(object("v1", "ConfigMap", &args.name, json!({"data": text_data, "binaryData": binary_data})))
 }
 
-pub fn secret(command: CreateSecretCommand) -> Result<(Value, ChangeArgs), Failure> {
+pub fn secret(command: CreateSecretCommand) -> Result<(Value, CreationArgs), Failure> {
     Ok(match command {
-        CreateSecretCommand::Generic(args) => (generic(&args)?, args.change),
-        CreateSecretCommand::Tls(args) => (tls(&args)?, args.change),
-        CreateSecretCommand::DockerRegistry(args) => (registry(&args)?, args.change),
+        CreateSecretCommand::Generic(args) => (generic(&args)?, args.creation),
+        CreateSecretCommand::Tls(args) => (tls(&args)?, args.creation),
+        CreateSecretCommand::DockerRegistry(args) => (registry(&args)?, args.creation),
     })
 }
 
@@ -292,8 +292,8 @@ mod tests {
         let entries = args(&["a=b"], &[file], &[]);
         let secret = Entries::of(&entries, "Secret", "x").unwrap().into_secret(None);
         assert_eq!(secret["data"], json!({"a": "Yg==", "key": "//4="}));
-        let change = ChangeArgs { dry_run: crate::cli::DryRun::None, output: None, record: false, field_manager: None };
-        let map = config_map(&CreateConfigMapArgs { name: "x".to_owned(), entries, change }).unwrap();
+        let creation = CreationArgs::default();
+        let map = config_map(&CreateConfigMapArgs { name: "x".to_owned(), entries, creation }).unwrap();
         assert_eq!((&map["data"], &map["binaryData"]), (&json!({"a": "b"}), &json!({"key": "//4="})));
     }
 }

@@ -130,15 +130,15 @@ fn by_secret(rules: &[Rule<'_>]) -> Vec<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::{ChangeArgs, DryRun};
+    use crate::cli::CreationArgs;
 
     fn build(rules: &[&str], default_backend: Option<&str>) -> Result<Value, String> {
-        let change = ChangeArgs { dry_run: DryRun::None, output: None, record: false, field_manager: None };
+        let creation = CreationArgs::default();
         let rule = rules.iter().map(|rule| (*rule).to_owned()).collect();
         let default_backend = default_backend.map(ToOwned::to_owned);
         let class = Some("nginx".to_owned());
         let annotation = vec!["a=b=c".to_owned()];
-        let args = CreateIngressArgs { name: "web".to_owned(), rule, default_backend, class, annotation, change };
+        let args = CreateIngressArgs { name: "web".to_owned(), rule, default_backend, class, annotation, creation };
         ingress(&args).map_err(|failure| failure.text())
     }
 

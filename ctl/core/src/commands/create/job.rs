@@ -25,7 +25,7 @@ pub async fn run(context: &Context, args: CreateJobArgs) -> Result<(), Failure> 
         (None, Some(source)) => job_from_cron_job(&args.name, &cron_job(context, source).await?),
         _ => return Err(Failure::error("either --image or --from must be specified")),
     };
-    create_and_report(context, Job::kind(), job, &args.change, CREATED).await
+    create_and_report(context, Job::kind(), job, &args.creation, CREATED).await
 }
 
 async fn cron_job(context: &Context, source: &String) -> Result<Value, Failure> {

@@ -14,10 +14,10 @@ use squall_client::{Encoding, Manifest, ResourceRef};
 
 use super::apply::set_last_applied;
 use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
-use crate::cli::{ChangeArgs, CreateArgs, CreateCommand, DryRun};
+use crate::cli::{ChangeArgs, CreateArgs, CreateCommand, CreationArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::manifests;
+use crate::manifests::{self, Document};
 use crate::modify::write_options;
 use crate::output::{Changes, warnings};
 
@@ -36,7 +36,8 @@ pub async fn run(context: &Context, args: CreateArgs) -> Result<(), Failure> {
     let changes = Changes::of(&args.change)?;
     let validation = manifests::validation(&args.manifests.validate)?;
     let mut failures = Vec::new();
-    for mut document in manifests::read_required(context, &args.manifests, "create", &mut failures).await? {
+    let selector = args.selector.as_deref();
+    for mut document in manifests::read_required(context, &args.manifests, selector, "create", &mut failures).await? {
         if args.save_config {
             set_last_applied(&mut document);
         }
@@ -85,17 +86,30 @@ pub async fn create_and_report(
     context: &Context,
     kind: Kind,
     mut json: Value,
-    args: &ChangeArgs,
+    creation: &CreationArgs,
     outcome: &str,
 ) -> Result<(), Failure> {
+    let args = &creation.change;
     let changes = Changes::of(args)?;
     let namespace = if kind.info().is_namespaced() { context.namespace.as_str() } else { "" };
+    // The output of a dry run is often piped to `apply`, which must use the same namespace.
+    if context.explicit_namespace.is_some()
+        && !namespace.is_empty()
+        && let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut)
+    {
+        metadata.entry("namespace").or_insert(namespace.into());
+    }
+    if creation.save_config {
+        let mut document = Document { json, file: String::new(), kind, namespace: String::new() };
+        set_last_applied(&mut document);
+        json = document.json;
+    }
     // Do not annotate the output of a client dry run, because users often save that output as a manifest.
     if changes.dry_run != DryRun::Client {
         record_change_in_manifest(kind, &mut json, Cause::of(args.record));
     }
     let error_subject = error_subject(&json).filter(|_| outcome == CREATED);
-    let create = Creation { context, changes: &changes, args, validation: "Strict" };
+    let create = Creation { context, changes: &changes, args, validation: manifests::validation(&creation.validate)? };
     let sent = create.send(&ResourceRef::collection(kind, namespace), json).await;
     let object = sent.map_err(|error| match (error, error_subject) {
         (squall_client::Error::Api(api), Some(error_subject)) => {
@@ -121,48 +135,48 @@ fn error_subject(json: &Value) -> Option<String> {
 }
 
 /// Builds the object that a subcommand describes.
-fn build(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
+fn build(command: CreateCommand) -> Result<(Kind, Value, CreationArgs), Failure> {
     Ok(match command {
-        CreateCommand::Namespace { name, change } => {
-            (Kind::Namespace, object("v1", "Namespace", &name, json!({})), change)
+        CreateCommand::Namespace { name, creation } => {
+            (Kind::Namespace, object("v1", "Namespace", &name, json!({})), creation)
         }
-        CreateCommand::Serviceaccount { name, change } => {
-            (Kind::ServiceAccount, object("v1", "ServiceAccount", &name, json!({})), change)
+        CreateCommand::Serviceaccount { name, creation } => {
+            (Kind::ServiceAccount, object("v1", "ServiceAccount", &name, json!({})), creation)
         }
-        CreateCommand::Deployment(args) => (Kind::Deployment, app::deployment(&args)?, args.change),
-        CreateCommand::Configmap(args) => (Kind::ConfigMap, data::config_map(&args)?, args.change),
+        CreateCommand::Deployment(args) => (Kind::Deployment, app::deployment(&args)?, args.creation),
+        CreateCommand::Configmap(args) => (Kind::ConfigMap, data::config_map(&args)?, args.creation),
         CreateCommand::Secret(command) => {
-            let (secret, change) = data::secret(command)?;
-            (Kind::Secret, secret, change)
+            let (secret, creation) = data::secret(command)?;
+            (Kind::Secret, secret, creation)
         }
         CreateCommand::Token(_) | CreateCommand::Job(_) => {
             return Err(Failure::error("cannot build the object from flags alone"));
         }
-        CreateCommand::Cronjob(args) => with_kind(job::build_cron_job(&args), args.change)?,
-        CreateCommand::Poddisruptionbudget(args) => with_kind(limits::budget(&args)?, args.change)?,
-        CreateCommand::Quota(args) => with_kind(limits::quota(&args)?, args.change)?,
-        CreateCommand::Priorityclass(args) => with_kind(limits::priority_class(&args), args.change)?,
-        CreateCommand::Ingress(args) => with_kind(ingress::ingress(&args)?, args.change)?,
-        CreateCommand::Role(args) => (Kind::Role, access::role(&args)?, args.change),
-        CreateCommand::Clusterrole(args) => (Kind::ClusterRole, access::cluster_role(&args)?, args.change),
+        CreateCommand::Cronjob(args) => with_kind(job::build_cron_job(&args), args.creation)?,
+        CreateCommand::Poddisruptionbudget(args) => with_kind(limits::budget(&args)?, args.creation)?,
+        CreateCommand::Quota(args) => with_kind(limits::quota(&args)?, args.creation)?,
+        CreateCommand::Priorityclass(args) => with_kind(limits::priority_class(&args), args.creation)?,
+        CreateCommand::Ingress(args) => with_kind(ingress::ingress(&args)?, args.creation)?,
+        CreateCommand::Role(args) => (Kind::Role, access::role(&args)?, args.creation),
+        CreateCommand::Clusterrole(args) => (Kind::ClusterRole, access::cluster_role(&args)?, args.creation),
         CreateCommand::Rolebinding(args) => {
-            (Kind::RoleBinding, access::binding(Kind::RoleBinding, &args)?, args.change)
+            (Kind::RoleBinding, access::binding(Kind::RoleBinding, &args)?, args.creation)
         }
         CreateCommand::Clusterrolebinding(args) => {
-            (Kind::ClusterRoleBinding, access::binding(Kind::ClusterRoleBinding, &args)?, args.change)
+            (Kind::ClusterRoleBinding, access::binding(Kind::ClusterRoleBinding, &args)?, args.creation)
         }
         CreateCommand::Service(command) => {
-            let (service, change) = app::service(command)?;
-            (Kind::Service, service, change)
+            let (service, creation) = app::service(command)?;
+            (Kind::Service, service, creation)
         }
     })
 }
 
 /// Looks up the kind of `json` from its `apiVersion` and `kind` fields.
-fn with_kind(json: Value, change: ChangeArgs) -> Result<(Kind, Value, ChangeArgs), Failure> {
+fn with_kind(json: Value, creation: CreationArgs) -> Result<(Kind, Value, CreationArgs), Failure> {
     let text = |field: &str| json[field].as_str().unwrap_or_default();
     let kind = Kind::of_manifest(text("apiVersion"), text("kind"));
-    kind.map(|kind| (kind, json, change)).ok_or_else(|| Failure::error("the kind is unknown"))
+    kind.map(|kind| (kind, json, creation)).ok_or_else(|| Failure::error("the kind is unknown"))
 }
 
 fn object(api_version: &str, kind: &str, name: &str, fields: Value) -> Value {

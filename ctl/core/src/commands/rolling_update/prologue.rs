@@ -118,7 +118,7 @@ async fn from_file(
 ) -> Result<ReplicationController, Failure> {
     let validation = FieldValidation::parse(manifests::validation(&args.validate)?)?;
     let mut failures = Vec::new();
-    let documents = manifests::read(context, &args.filename, Depth::Shallow, &mut failures).await?;
+    let documents = manifests::read(context, &args.filename, Depth::Shallow, None, &mut failures).await?;
     Failure::all(failures)?;
     let file = args.filename.first().map(|file| file.display().to_string()).unwrap_or_default();
     let document = match documents.as_slice() {

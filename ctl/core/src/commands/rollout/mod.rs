@@ -16,6 +16,7 @@ use squall_client::{Api, ResourceRef};
 use crate::cli::{RolloutCommand, RolloutTargets};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::output::line_error;
 use crate::selection::{self, Query};
 
 /// Runs a command.
@@ -50,6 +51,9 @@ async fn select_targets(
     let resources: Vec<ResourceRef> = selected.into_iter().map(|selected| selected.resource).collect();
     failures.extend(resources.iter().filter(|resource| !is_supported(resource.kind)).map(unsupported));
     Failure::all(failures)?;
+    if resources.is_empty() {
+        line_error(&format!("No resources found in {} namespace.", context.namespace));
+    }
     Ok(resources)
 }
 

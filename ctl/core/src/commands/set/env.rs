@@ -27,7 +27,7 @@ pub async fn run(context: &Context, args: SetEnvArgs) -> Result<(), Failure> {
     if resource.is_empty() && args.set.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }
-    let mut update = parse_update(&variables)?;
+    let mut update = parse_update(&args.env.iter().chain(variables).collect::<Vec<_>>())?;
     if let Some(from) = &args.from {
         update.set.extend(variables_from(context, from, &args).await?);
     }
@@ -58,7 +58,7 @@ fn parse_update(args: &[&String]) -> Result<EnvUpdate, Failure> {
                 update.set.push(variable(name, |variable| value.clone_into(&mut variable.value)));
             }
             (None, Some(name)) => update.remove.push(name.to_owned()),
-            (None, None) => {}
+            (None, None) => return Err(Failure::error(format!("invalid variable {arg:?}: use KEY=VALUE or KEY-"))),
         }
     }
     if update.remove.iter().any(|name| update.set.iter().any(|variable| variable.name == *name)) {

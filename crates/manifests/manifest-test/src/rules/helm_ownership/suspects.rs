@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 
 use squall_manifest_files::deploy_tool::Settings;
-use squall_manifest_model::{Details, removed_in};
+use squall_manifest_model::Details;
+use squall_objects::api_versions::removed_in;
 
 use super::declaration::RULE;
 use crate::finding::Finding;

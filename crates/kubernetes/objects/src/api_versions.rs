@@ -43,6 +43,7 @@ pub enum Unserved {
 }
 
 /// Classifies a kind that Squall does not serve, for a cluster with the given minor version.
+#[must_use]
 pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) -> Unserved {
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     let served = Kind::ALL.iter().map(|kind| kind.info());
