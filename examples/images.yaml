@@ -23,8 +23,33 @@ images:
   startTime: 50ms
   port: 8080
   answer: {status: 200, body: "This is v4 running in pod {pod}\n"}
+- name: luksa/kubia:latest
+  pullTime: 150ms
+  startTime: 50ms
+  port: 8080
+  answer: {status: 200, body: "You've hit {pod}\n"}
+  # Node.js runs as process 1 and installs no signal handler.
+  shutdown: ignore
+  # The book's readiness probe fails until the reader creates this file.
+  missingFiles: [/var/ready]
 # No other tags exist, so a rollout to any other tag gets stuck.
 - {name: "luksa/kubia:*", missing: true}
+- name: luksa/kubia-unhealthy:*
+  pullTime: 150ms
+  startTime: 50ms
+  port: 8080
+  answer: {status: 200, body: "You've hit {pod}\n"}
+  failAfterRequests: 5
+  failure: {status: 500, body: "I'm not well. Please restart me!"}
+  shutdown: ignore
+- name: luksa/batch-job:*
+  pullTime: 100ms
+  nature: shell
+  entrypoint: [sh, -c, 'echo "$(date) Batch job starting"; sleep 120; echo "$(date) Finished succesfully"']
+- name: luksa/ssd-monitor:*
+  pullTime: 100ms
+  nature: shell
+  entrypoint: [sh, -c, "while true; do echo 'SSD OK'; sleep 5; done"]
 # Well-known images, with any tag.
 # The Kubernetes documentation uses this tag to break a rollout.
 - {name: "nginx:1.161", missing: true}

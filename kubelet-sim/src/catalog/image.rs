@@ -31,6 +31,12 @@ pub struct Image {
     /// The kind of program that the image contains.
     #[serde(default)]
     pub nature: ProgramKind,
+    /// The command that runs unless the container has its own. It is empty if [`Self::nature`] decides.
+    #[serde(default)]
+    pub entrypoint: Vec<String>,
+    /// The paths at which the image is known to have no file.
+    #[serde(default)]
+    pub missing_files: Vec<String>,
     /// How long the first pull on a node takes.
     #[serde(default, deserialize_with = "read_duration")]
     pub pull_time: Duration,
@@ -149,6 +155,8 @@ impl Image {
             process,
             real: None,
             nature: ProgramKind::Server,
+            entrypoint: Vec::new(),
+            missing_files: Vec::new(),
             start_time: Duration::from_millis(100),
             port: None,
             response_time: Duration::ZERO,
@@ -183,6 +191,8 @@ impl Image {
             process: self.process.clone().or(base.process),
             real: self.real.clone().or(base.real),
             nature: if self.nature == ProgramKind::Server { base.nature } else { self.nature },
+            entrypoint: if self.entrypoint.is_empty() { base.entrypoint } else { self.entrypoint.clone() },
+            missing_files: [self.missing_files.clone(), base.missing_files].concat(),
             pull_time: time(self.pull_time, base.pull_time),
             start_time: time(self.start_time, base.start_time),
             port: self.port.or(base.port),

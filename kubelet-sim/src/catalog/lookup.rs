@@ -330,7 +330,7 @@ mod tests {
         for tag in ["v1", "v2", "v3", "v4"] {
             assert!(catalog.find(&format!("luksa/kubia:{tag}")).is_some());
         }
-        assert!(catalog.find("luksa/kubia").is_none());
+        assert_eq!(catalog.find("luksa/kubia").unwrap().name, "luksa/kubia:latest");
         assert!(catalog.find("luksa/kubia:v9").is_none(), "the tour needs a missing image");
         assert_eq!(catalog.find("docker.io/luksa/kubia:v1").unwrap().port, Some(8080));
         assert!(Catalog::parse("images: [{name: a, anser: 1}]").is_err());

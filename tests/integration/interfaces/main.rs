@@ -3,6 +3,7 @@
 mod access;
 mod aggregation;
 mod bad_input;
+mod book_images;
 mod ci_scripts;
 mod command_line;
 mod conversion;
@@ -13,6 +14,7 @@ mod expressions;
 mod image_sources;
 mod image_trees;
 mod kubectl;
+mod kubectl_flags;
 mod layout;
 mod manifest_pairs;
 mod mock_github;

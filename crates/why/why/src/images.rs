@@ -65,7 +65,7 @@ mod tests {
             ("ngnix:1.27", Some("did you mean nginx:1.27?")),
             ("luksa/kubai:v2", Some("did you mean luksa/kubia:v2?")),
             ("docker.io/library/bussybox", Some("did you mean busybox?")),
-            ("luksa/kubia:v9", Some("luksa/kubia has the tags v1, v2, v3, v4")),
+            ("luksa/kubia:v9", Some("luksa/kubia has the tags v1, v2, v3, v4, latest")),
             ("luksa/kubia:v2", None),
             ("nginx:1.27", None),
             ("example.com:5000/shop/web:v1", None),

@@ -82,6 +82,7 @@ impl Simulated {
         let contents =
             if image.nature == ProgramKind::Server { ImageContents::Application } else { ImageContents::SystemFiles };
         let files = Files::new(paths, &request.pod_uid, &request.name, id, contents);
+        files.set_missing(&image.missing_files);
         show_limits(&files, request.resources.unwrap_or_default());
         let read = |path: &str| files.text(path);
         let chosen = match hosted::is_installed() {

@@ -32,6 +32,8 @@ struct Inner {
     pod: String,
     container: String,
     contents: ImageContents,
+    /// The paths at which the image is known to have no file.
+    missing: OnceLock<Vec<String>>,
     /// The host directory for files outside the volumes.
     private_dir: PathBuf,
     /// The mounts, which are read on first use.
@@ -95,6 +97,7 @@ impl Files {
             pod: pod.to_owned(),
             container: container.to_owned(),
             contents,
+            missing: OnceLock::new(),
             private_dir,
             bundle: OnceLock::new(),
             quotas: OnceLock::new(),
@@ -103,6 +106,11 @@ impl Files {
             limits: Mutex::default(),
         };
         Self { inner: Arc::new(inner) }
+    }
+
+    /// Sets the paths that are missing until a simulated command creates them. Only the first call has an effect.
+    pub fn set_missing(&self, paths: &[String]) {
+        self.inner.missing.get_or_init(|| paths.to_vec());
     }
 
     /// Sets the function that returns the names and contents of the files in `/sys/fs/cgroup`.
@@ -309,6 +317,9 @@ impl DirectoryTree for Files {
         let location = Location { path, host_dir: None, mount };
         if self.mounts_below(&location.path).next().is_some() {
             return Ok(LookupResult::Directory(location));
+        }
+        if mount.is_none() && self.inner.missing.get().is_some_and(|paths| paths.contains(&location.path)) {
+            return Ok(LookupResult::Missing);
         }
         let found =
             if mount.is_some() { ImageEntry::Missing } else { image_entry(&location.path, self.inner.contents) };

@@ -102,8 +102,8 @@ fn command_line(image: &Image, request: &cri::StartContainerRequest) -> Vec<Stri
     if !request.command.is_empty() {
         return request.command.iter().chain(args).cloned().collect();
     }
-    if image.nature == ProgramKind::Shell {
-        return args.clone();
+    if image.nature == ProgramKind::Shell || !image.entrypoint.is_empty() {
+        return image.entrypoint.iter().chain(args).cloned().collect();
     }
     let Some(first) = args.first().filter(|_| request.runs_once && image.nature == ProgramKind::Server) else {
         return Vec::new();
