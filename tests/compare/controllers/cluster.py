@@ -27,7 +27,7 @@ SQUALL_FLAGS = "--detach --apiservers=1 --controller-managers=1 --nodes=0 --no-j
 KUBERNETES_FLAGS = (
     "--secure-port=0 --leader-elect=false --kube-api-qps=1000 --kube-api-burst=1000 --node-monitor-period=500ms "
     "--node-monitor-grace-period=5s --node-eviction-rate=1 --controllers=deployment,replicaset,replicationcontroller,"
-    "statefulset,daemonset,nodelifecycle,taint-eviction-controller,podgc,serviceaccount "
+    "statefulset,daemonset,nodelifecycle,taint-eviction-controller,podgc,serviceaccount,garbagecollector "
     "--feature-gates=DeploymentReplicaSetTerminatingReplicas=true"
 )
 
