@@ -1,11 +1,11 @@
-//! Serves the cluster's Ingresses and Gateways, and publishes the address in their status.
+//! Publishes the address of the cluster's edge in the status of Ingresses and Gateways. Only the leader writes status.
 //!
-//! Every replica listens on the same address and routes from its own caches, so requests do not depend on the leader.
-//! Only the leader writes status. Nothing listens while the cluster has no Ingress or Gateway.
+//! With `--edge-on-nodes`, the nodes serve that address. Otherwise every replica listens on it and routes from its own
+//! caches. Nothing listens while the cluster has no Ingress or Gateway.
 
 use std::convert::Infallible;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +14,7 @@ use squall_api::kinds::Meta;
 use squall_client::{Client, Reason, ResourceRef, WriteOptions};
 use squall_edge::{Changes, Edge, Inputs, configures_edge, is_entry_point, status};
 use squall_platform::net::BACKLOG;
+use squall_server::flags::ControllerManagerFlags;
 use squall_server::{Timing, ports};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -23,6 +24,8 @@ use crate::runtime::{CachedKind, Caches, ObjectChange};
 
 /// The delay before another attempt to listen.
 const LISTEN_RETRY_DELAY: Duration = Duration::from_secs(5);
+/// The interval between checks whether a node listens yet.
+const NODE_POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The delay before another attempt to write a status.
 const STATUS_RETRY_DELAY: Duration = Duration::from_secs(5);
 
@@ -30,6 +33,7 @@ const STATUS_RETRY_DELAY: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub struct IngressController {
     address: SocketAddr,
+    is_on_nodes: bool,
     caches: Caches,
     timing: Timing,
     /// The address that is being listened on, whose port may be a fallback.
@@ -39,9 +43,10 @@ pub struct IngressController {
 impl IngressController {
     /// Returns `None` if the cluster has no address for an edge: in a simulation, or if it spans several hosts.
     #[must_use]
-    pub fn new(apiservers: &[String], caches: &Caches, timing: Timing) -> Option<Self> {
-        let address = address(apiservers.first()?).filter(|_| !squall_platform::is_simulated())?;
-        Some(Self { address, caches: caches.clone(), timing, listening: watch::Sender::new(None) })
+    pub fn new(flags: &ControllerManagerFlags, caches: &Caches, timing: Timing) -> Option<Self> {
+        let address = Edge::address_in_cluster(&flags.apiserver)?;
+        let listening = watch::Sender::new(None);
+        Some(Self { address, is_on_nodes: flags.edge_on_nodes, caches: caches.clone(), timing, listening })
     }
 
     /// Runs the edge whenever the cluster has an Ingress or a Gateway.
@@ -53,9 +58,14 @@ impl IngressController {
                 wait_for_routes(&mut changes, None).await;
             }
             let notifications = Arc::new(Changes::default());
-            match self.listen(notifications.clone()) {
-                Ok(edge) => {
-                    self.listening.send_replace(Some(edge.address()));
+            let started = match self.is_on_nodes {
+                true => Ok((ports::bound(self.address), None)),
+                false => self.listen(notifications.clone()).map(|edge| (Some(edge.address()), Some(edge))),
+            };
+            match started {
+                Ok((None, _)) => tokio::time::sleep(NODE_POLL_INTERVAL).await,
+                Ok((address, _edge)) => {
+                    self.listening.send_replace(address);
                     while self.is_needed() {
                         wait_for_routes(&mut changes, Some(&notifications)).await;
                     }
@@ -140,13 +150,6 @@ impl IngressController {
     }
 }
 
-/// Returns the address of the edge, `127.C.32.1:80`, for an apiserver at `https://127.C.48.N:6443`.
-fn address(apiserver: &str) -> Option<SocketAddr> {
-    let host = apiserver.strip_prefix("https://")?.rsplit_once(':')?.0;
-    let [127, cluster, 48, _] = host.parse::<Ipv4Addr>().ok()?.octets() else { return None };
-    Some(SocketAddr::from(([127, cluster, 32, 1], 80)))
-}
-
 /// Returns the objects that configure an edge.
 fn objects(caches: &Caches) -> Vec<(ResourceRef, Value)> {
     let kinds = caches.untyped.kinds().into_iter().filter(|kind| configures_edge(*kind));
@@ -174,17 +177,4 @@ async fn wait_for_routes(changes: &mut Receiver<ObjectChange>, edge: Option<&Cha
         }
     }
     report(Changes::routes);
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_loopback_cluster_has_an_edge() {
-        assert_eq!(address("https://127.91.48.2:6443").unwrap().to_string(), "127.91.32.1:80");
-        for other in ["https://10.0.48.1:6443", "https://127.0.0.1:6443", "https://api.example:6443", ""] {
-            assert_eq!(address(other), None, "{other}");
-        }
-    }
 }

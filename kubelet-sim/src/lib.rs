@@ -3,7 +3,7 @@
 //! A node consists of two processes. The [`agent`] is the kubelet: it manages the pods bound to its node and reports
 //! their status. The decisions about each pod are made in [`lifecycle`]. The [`runtime`] runs the containers and
 //! forwards Service traffic. The two processes communicate over a Unix socket, so pods keep serving if the kubelet
-//! dies.
+//! dies. `runtime_process` watches Services for the runtime, and `edge` serves Ingresses and Gateways.
 //!
 //! The [`catalog`] says whether an image is simulated or is a real program. Simulated containers run their commands
 //! with [`squall_sim_shell`]. For real programs, the runtime starts a third process, the sandbox supervisor from
@@ -21,6 +21,7 @@
 
 pub mod agent;
 pub mod catalog;
+mod edge;
 mod environment;
 mod firewall_rules;
 pub mod lifecycle;
@@ -28,5 +29,6 @@ pub mod multi_node;
 mod node_link;
 pub mod program;
 pub mod runtime;
+mod runtime_process;
 mod service_links;
 mod volumes;

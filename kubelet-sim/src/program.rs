@@ -15,7 +15,8 @@ use tokio_util::sync::CancellationToken;
 use crate::agent::run_agent;
 use crate::catalog::Catalog;
 use crate::multi_node::run_multi_node;
-use crate::runtime::{SandboxFeature, check_sandbox, run_runtime};
+use crate::runtime::{SandboxFeature, check_sandbox};
+use crate::runtime_process::run_runtime;
 
 const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
 "ctl cluster certificates . --apiservers 1" in an empty directory, and then:

@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::Context;
 use squall_server::flags::{
     ApiserverFlags, ArgList, ContainerFlags, ControllerManagerFlags, FaultFlags, KubeletFlags, LEASE, LinkProxyFlags,
-    NodeRange, Part, ProcessFlags, RuntimeFlags, TlsFlags,
+    NodeRange, Part, ProcessFlags, RuntimeFlags, ServiceProxyFlags, TlsFlags,
 };
 
 use crate::addresses::PORT;
@@ -63,7 +63,7 @@ pub fn command_line(dir: &ClusterDir, member: MemberName) -> anyhow::Result<(&'s
         Role::Links => ("link-proxy", links(member).to_args()),
         Role::Apiserver => ("apiserver", ArgList::default().arg("serve").and(apiserver(dir, member)?.to_args())),
         Role::ControllerManager => ("controller-manager", controller_manager(dir, member).to_args()),
-        Role::Runtime => ("kubelet-sim", ArgList::default().arg("runtime").and(runtime(dir, member).to_args())),
+        Role::Runtime => ("kubelet-sim", ArgList::default().arg("runtime").and(runtime(dir, member)?.to_args())),
         Role::Kubelet => ("kubelet-sim", ArgList::default().arg("agent").and(kubelet(dir, member)?.to_args())),
         Role::Crowd => ("kubelet-sim", ArgList::default().arg("agent").and(multi_node(dir, member)?.to_args())),
     })
@@ -123,6 +123,7 @@ fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManager
         apiserver: dir.apiserver_urls(),
         timing: dir.options().timing,
         controllers,
+        edge_on_nodes: edge_identity(dir).is_some(),
         leader_elect_resource_name: lease(&dir.options().without).to_owned(),
         leader_elect_slowdown: if has_uncontested_leader(dir) { UNCONTESTED_SLOWDOWN } else { 1 },
         link_port: link_port(dir, member),
@@ -154,13 +155,23 @@ fn lease(without: &[Part]) -> &'static str {
     if without.contains(&Part::Controllers) { REMAINING } else { LEASE }
 }
 
-fn runtime(dir: &ClusterDir, member: MemberName) -> RuntimeFlags {
-    RuntimeFlags {
+fn runtime(dir: &ClusterDir, member: MemberName) -> anyhow::Result<RuntimeFlags> {
+    Ok(RuntimeFlags {
         socket: runtime_socket(member.index).into(),
         gateway: gateway(dir, member),
+        proxy: ServiceProxyFlags::of(kubelet(dir, MemberName { role: Role::Kubelet, ..member })?),
         containers: container_flags(dir),
         faults: fault_flags(dir, member),
-    }
+    })
+}
+
+/// Returns the certificate with which the nodes read Ingresses and Gateways, if they serve them. A node's own
+/// certificate does not permit that.
+fn edge_identity(dir: &ClusterDir) -> Option<TlsFlags> {
+    let options = dir.options();
+    let has_edge = options.suite.is_none() && !options.without.contains(&Part::Controllers);
+    (has_edge && options.controller_managers > 0 && options.nodes > 0)
+        .then(|| tls(MemberName { role: Role::ControllerManager, index: 0 }))
 }
 
 fn kubelet(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFlags> {
@@ -192,6 +203,7 @@ fn multi_node(dir: &ClusterDir, member: MemberName) -> anyhow::Result<KubeletFla
 fn container_flags(dir: &ClusterDir) -> ContainerFlags {
     let Options { images, strict_images, retry_backends, losses, process_images, program_folder: program_dir, .. } =
         dir.options();
+    let (edge_cert, edge_key) = edge_identity(dir).map(|files| (files.cert, files.key)).unzip();
     ContainerFlags {
         images: images.clone(),
         strict_images: *strict_images,
@@ -199,6 +211,8 @@ fn container_flags(dir: &ClusterDir) -> ContainerFlags {
         losses: losses.then(|| LOSSES.into()),
         process_images: *process_images,
         program_dir: program_dir.clone(),
+        edge_cert,
+        edge_key,
     }
 }
 
@@ -219,6 +233,7 @@ fn fault_flags(dir: &ClusterDir, member: MemberName) -> FaultFlags {
         faults: Some(faults_socket(member).into()),
         link_faults: applies_link_faults.then(|| LINK_FAULTS.into()),
         link_end: applies_link_faults.then(|| End::at_gateway(member).unwrap_or(End::Member(member)).to_string()),
+        kubernetes_recovery: (!dir.description.recovery.is_default()).then_some(dir.options().timing),
         mutant: dir.options().mutant.clone(),
     }
 }

@@ -156,8 +156,10 @@ pub(crate) async fn check_nodes(
     let leases: Vec<Lease> = Api::new(client.clone(), NODE_LEASES).list("", "").await.map_err(to_message)?;
     for kubelet in kubelets {
         let name = format!("node-{}", kubelet.index);
-        if !nodes.get(name.as_str()).is_some_and(|node| is_ready(node)) {
-            return Err(format!("{name} is not ready"));
+        match nodes.get(name.as_str()) {
+            Some(node) if is_ready(node) => {}
+            Some(_) => return Err(format!("{name} is not ready")),
+            None => return Err(format!("{name} is not registered; if it was deleted, restart {kubelet}")),
         }
         let process = if cluster.options().crowd { MULTI_NODE } else { kubelet };
         let Some(started) = cluster.backend.started_at(process) else { continue };

@@ -1,5 +1,6 @@
-//! The kubelet: registers its node, renews its Lease, runs a worker for each pod bound to the node, sends the Service
-//! routing table and the firewall rules to the runtime, and serves requests from API servers.
+//! The kubelet: registers its node, renews its Lease, runs a worker for each pod bound to the node, sends the firewall
+//! rules to the runtime, and serves requests from API servers. It also sends the Service routing table to a runtime
+//! that does not watch Services itself.
 
 pub(crate) mod addresses;
 mod admission;
@@ -48,7 +49,7 @@ use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Gate, Selection};
 use squall_platform::time;
 use squall_server::faults::wait_for_delivery;
-use squall_server::flags::KubeletFlags;
+use squall_server::flags::{KubeletFlags, TlsFlags};
 use squall_server::{Timing, Work, tls, until_next_tick};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -72,9 +73,13 @@ pub fn run_agent(flags: KubeletFlags, stopping: CancellationToken) -> Work {
 
 /// Creates the API client that the kubelets of this process use.
 pub fn create_client(flags: &KubeletFlags) -> anyhow::Result<Client> {
+    node_client(&flags.apiserver, &flags.tls, flags.link_port)
+}
+
+/// Creates an API client of a node, whose watches are subject to faults.
+pub(crate) fn node_client(apiservers: &[String], tls: &TlsFlags, link_port: Option<u16>) -> anyhow::Result<Client> {
     let gate: Gate = Arc::new(|kind, namespace, name| Box::pin(wait_for_delivery(kind.info().kind, namespace, name)));
-    let client =
-        Client::for_component(&flags.apiserver, &flags.tls, flags.link_port).context("creating the API client")?;
+    let client = Client::for_component(apiservers, tls, link_port).context("creating the API client")?;
     Ok(client.gated(gate).with_write_batching())
 }
 
@@ -137,7 +142,7 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
         error = bound_pods.follow(&client, fields, |change| sender.send(change)) => {
             bail!("the pod watch failed permanently: {error}")
         }
-        error = services::follow(&served_nodes, &client, &runtime, &recorder, &bound_pods, services::delay(&flags, timing)) => {
+        error = services::follow(&served_nodes, &client, &runtime, &recorder, &bound_pods, services::delay(flags.late_services, timing)) => {
             bail!("the service watch failed permanently: {error}")
         }
         never = network_policies.follow(&client) => match never {},

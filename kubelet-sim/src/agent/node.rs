@@ -80,8 +80,18 @@ impl NodeAgent {
         }
     }
 
+    /// Creates the Node unless it exists. A kubelet does this only when it starts, so a Node that is deleted later stays
+    /// deleted (Kubernetes: `registerWithAPIServer`).
     async fn register(&self) {
-        while let Err(error) = Box::pin(self.report(RuntimeState::Up)).await {
+        let nodes: Api<Node> = Api::new(self.client.clone(), "");
+        let attempt = || async {
+            let node = match nodes.get(&self.name).await {
+                Err(error) if error.is(Reason::NotFound) => nodes.create(self.new_node()).await?,
+                found => found?,
+            };
+            self.write_status(node, RuntimeState::Up).await
+        };
+        while let Err(error) = Box::pin(attempt()).await {
             tracing::debug!(%error, "could not register the node yet");
             tokio::time::sleep(RETRY_DELAY).await;
         }
@@ -91,15 +101,14 @@ impl NodeAgent {
         self.nodes.get("", &self.name).is_some_and(|node| ready(&node))
     }
 
-    /// Writes the node status, creating the Node first if it does not exist.
     async fn report(&self, runtime: RuntimeState) -> Result<(), Error> {
+        let node = Api::<Node>::new(self.client.clone(), "").get(&self.name).await?;
+        self.write_status(node, runtime).await
+    }
+
+    async fn write_status(&self, node: Node, runtime: RuntimeState) -> Result<(), Error> {
         let nodes: Api<Node> = Api::new(self.client.clone(), "");
         let now = squall_server::faults::now();
-        let node = match nodes.get(&self.name).await {
-            Ok(node) => node,
-            Err(error) if error.is(Reason::NotFound) => nodes.create(self.new_node()).await?,
-            Err(error) => return Err(error),
-        };
         let was_ready = ready(&node);
         let in_use = self.volumes.attached.in_use();
         let mut node = self.with_status(node, runtime, now);

@@ -1,6 +1,5 @@
 //! Keeps the runtime's Service routing table up to date.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use squall_api::Kind;
@@ -11,8 +10,8 @@ use squall_client::events::Recorder;
 use squall_client::{Cache, Client, Error, Selection};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
-use squall_server::flags::KubeletFlags;
 use tokio::time::Instant;
+use tonic::Code;
 
 use super::bound_pods::BoundPods;
 use super::dns;
@@ -43,9 +42,9 @@ pub struct Delays {
 }
 
 /// Returns the delays of a node. A cluster whose time runs fast has none, unless its flags ask for the worst case.
-pub fn delay(flags: &KubeletFlags, timing: Timing) -> Delays {
+pub fn delay(assumes_worst_case: bool, timing: Timing) -> Delays {
     let period = timing.seconds(MIN_SYNC_SECONDS);
-    match (flags.late_services, timing.divisor) {
+    match (assumes_worst_case, timing.divisor) {
         (true, _) => Delays { of_removal: period, ..Delays::default() },
         (false, 1) => Delays { after_update: period, ..Delays::default() },
         (false, _) => Delays::default(),
@@ -67,10 +66,15 @@ pub async fn follow(
     let slices = Cache::<EndpointSlice>::new();
     let changed = &bound_pods.changed;
     let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delays };
+    let routing = async {
+        tokio::select! {
+            error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,
+            () = sources.sync(runtime) => std::future::pending().await,
+        }
+    };
     tokio::select! {
         error = services.follow(client.clone(), Selection::all(Kind::Service), |_| changed.notify_one()) => error,
-        error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,
-        never = sources.sync(runtime) => match never {},
+        error = routing => error,
     }
 }
 
@@ -85,8 +89,8 @@ struct RouteSources<'a> {
 }
 
 impl RouteSources<'_> {
-    /// Keeps the runtime's table in sync with the cached objects.
-    async fn sync(&self, runtime: &Runtime) -> Infallible {
+    /// Keeps the runtime's table in sync with the cached objects. Returns if the runtime watches Services itself.
+    async fn sync(&self, runtime: &Runtime) {
         self.services.wait_for(1).await;
         self.slices.wait_for(1).await;
         let mut reported = Vec::new();
@@ -114,6 +118,7 @@ impl RouteSources<'_> {
                     let interval = lag_left.map_or(interval, |left| left.min(interval));
                     tokio::time::timeout(interval, self.bound_pods.changed.notified()).await.ok();
                 }
+                Err(error) if error.code() == Code::AlreadyExists => return,
                 Err(error) => {
                     tracing::debug!(%error, "could not send the services to the runtime");
                     tokio::time::sleep(RETRY_DELAY).await;

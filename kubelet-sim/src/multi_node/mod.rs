@@ -32,8 +32,9 @@ use crate::agent::network_policies::NetworkPolicies;
 use crate::agent::runtime_client::Transport;
 use crate::agent::status_permits::StatusPermits;
 use crate::agent::{create_client, services};
+use crate::edge::EdgeConfig;
 use crate::node_link::NodeLink;
-use crate::runtime::{InProcessRuntime, RuntimeConfig};
+use crate::runtime::{InProcessRuntime, RuntimeConfig, local_proxy};
 use faults::Faults;
 use host::{Host, Shared};
 
@@ -136,7 +137,11 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
     };
     let node_changed = |change| shared.bound_pods.node_changed(&change);
     let running = || hosts.values().filter_map(|host| host.as_served_node()).collect();
+    let (apiservers, link_port) = (&flags.apiserver, flags.link_port);
+    let edge = EdgeConfig { flags: &flags.containers, apiservers, ca: &flags.tls.ca, link_port, timing };
+    let edge_proxy = local_proxy();
     tokio::select! {
+        failure = Box::pin(edge.serve(&edge_proxy)) => failure.map(drop),
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
         error = shared.nodes.follow(client.clone(), Selection::all(Kind::Node), node_changed) => {
@@ -145,7 +150,7 @@ async fn run(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTok
         error = shared.bound_pods.follow(&client, "spec.nodeName!=".to_owned(), dispatch) => {
             bail!("the pod watch failed permanently: {error}")
         }
-        error = services::follow(&running, &client, &network, &recorder, &shared.bound_pods, services::delay(&flags, timing)) => {
+        error = services::follow(&running, &client, &network, &recorder, &shared.bound_pods, services::delay(flags.late_services, timing)) => {
             bail!("the service watch failed permanently: {error}")
         }
         never = shared.network_policies.follow(&client) => match never {},

@@ -19,7 +19,6 @@ use tokio::time::Instant;
 use tonic::Status;
 use uuid::Uuid;
 
-use super::RuntimeConfig;
 use super::backend::Backend;
 use super::control::{Control, Exit, KILLED_EXIT_CODE};
 use super::image_volumes::ImageVolumes;
@@ -30,6 +29,7 @@ use super::process::{self, InvalidUser, Process, ProcessSpec};
 use super::simulated::{Simulated, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
+use super::{RuntimeConfig, memory_volumes};
 
 /// The number of unread events that are buffered for a kubelet. A kubelet that falls further behind must resync.
 const EVENT_CAPACITY: usize = 256;
@@ -165,6 +165,12 @@ impl Containers {
         };
         if let Some(running) = self.state().containers.values().find(|running| same(&running.info)) {
             return Ok(cri::StartContainerReply { container: Some(running.info.clone()), warnings: Vec::new() });
+        }
+        // A pod that has run before, and that this runtime does not know, has been through a reboot.
+        if request.attempt > 0 && self.state().containers.values().all(|entry| entry.info.pod_uid != request.pod_uid) {
+            let (paths, uid) = (config.paths.clone(), request.pod_uid.clone());
+            let cleared = task::spawn_blocking(move || memory_volumes::clear(&paths, &uid)).await;
+            cleared.map_err(std::io::Error::other).flatten()?;
         }
         let volume_warnings = Box::pin(self.inner.image_volumes.provide(config, &self.inner.images, &request)).await?;
         let no_address = |_| Status::invalid_argument(format!("{:?} is not an address", request.pod_ip));

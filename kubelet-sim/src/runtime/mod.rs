@@ -5,6 +5,7 @@
 //! runs real programs. Both backends use `network`, and `containers` picks the backend for each container. `service`
 //! implements the API. `control`, `freezer`, `limits`, `log`, `usage` and `termination_message` contain code that the
 //! backends share. `images` looks up and pulls images, and `image_volumes` provides their files as volumes.
+//! `memory_volumes` clears what a reboot would lose.
 
 mod backend;
 mod containers;
@@ -14,6 +15,7 @@ mod image_volumes;
 mod images;
 mod limits;
 mod log;
+mod memory_volumes;
 mod network;
 #[cfg_attr(any(not(target_os = "linux"), feature = "portable"), path = "process/portable.rs")]
 mod process;
@@ -22,29 +24,30 @@ mod simulated;
 mod termination_message;
 mod usage;
 
+use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use squall_platform::net::UnixListener;
 use squall_proto::squall::cri::v1::runtime_server::RuntimeServer;
-use squall_server::flags::{ContainerFlags, RuntimeFlags};
-use squall_server::{Gateway, Work, grpc};
+use squall_server::flags::ContainerFlags;
+use squall_server::{Gateway, grpc};
 use squall_sim_shell::volumes::paths::DataPaths;
 use tokio::sync::Semaphore;
-use tokio_util::sync::CancellationToken;
 use tonic::service::Routes;
 
 use crate::catalog::{CatalogSource, Project, UnknownImages};
 use network::Services;
 use network::dialer::{Dialer, LinkLookup};
 use network::loss_log::LossLog;
-use network::proxy::Retries;
+use network::proxy::{Proxy, Retries};
 use process::LazySupervisor;
 use service::RuntimeService;
 
 pub use process::{SandboxFeature, check_sandbox};
 pub use service::InProcessRuntime;
+pub(crate) use service::SharedProxy;
 pub use simulated::command::SIMULATED_NOTICE;
 
 /// The configuration and shared state of a runtime.
@@ -96,25 +99,23 @@ impl RuntimeConfig {
     }
 }
 
-/// Serves until `stopping` is cancelled. The containers stop with the runtime.
-pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
-    Box::pin(run(flags, stopping))
+/// Serves the runtime's API on a socket. The kubelet's routes go to `proxy`, and are refused without one.
+pub(crate) async fn serve(
+    config: &RuntimeConfig,
+    socket: &Path,
+    proxy: Option<SharedProxy>,
+) -> anyhow::Result<Infallible> {
+    let listener = UnixListener::bind(socket).with_context(|| format!("listening on {}", socket.display()))?;
+    tracing::info!(socket = %socket.display(), "serving");
+    let service = RuntimeServer::new(RuntimeService::new(config, proxy));
+    let routes = Routes::new(service).add_service(config.dialer.firewall.server());
+    tokio::select! {
+        never = grpc::serve_direct(socket, routes.clone()) => match never {},
+        () = grpc::serve_unix(listener, routes) => bail!("the runtime's server stopped"),
+    }
 }
 
-async fn run(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Result<()> {
-    squall_server::faults::init(&flags.faults)?;
-    let config = RuntimeConfig::from_flags(&flags.containers, Gateway::new(flags.gateway))?;
-    let listener =
-        UnixListener::bind(&flags.socket).with_context(|| format!("listening on {}", flags.socket.display()))?;
-    tracing::info!(socket = %flags.socket.display(), "serving");
-    let routes =
-        Routes::new(RuntimeServer::new(RuntimeService::new(&config))).add_service(config.dialer.firewall.server());
-    tokio::select! {
-        never = grpc::serve_direct(&flags.socket, routes.clone()) => match never {},
-        () = grpc::serve_unix(listener, routes) => bail!("the runtime's server stopped"),
-        () = stopping.cancelled() => {
-            config.kill_programs();
-            Ok(())
-        }
-    }
+/// Creates a proxy whose backends are in this process, and so need no gateway.
+pub(crate) fn local_proxy() -> SharedProxy {
+    Arc::new(Proxy::new(Dialer::new(Gateway::default(), LossLog::default()), Retries::None).into())
 }

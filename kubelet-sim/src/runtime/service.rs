@@ -22,17 +22,20 @@ use super::containers::Containers;
 use super::network::Services;
 use super::network::proxy::Proxy;
 
+/// A proxy that several tasks control.
+pub type SharedProxy = Arc<Mutex<Proxy>>;
+
 /// Serves one kubelet.
 pub struct RuntimeService {
     containers: Containers,
-    proxy: Mutex<Proxy>,
+    /// `None` if the kubelet has no say in the routes, because the process watches Services itself.
+    proxy: Option<SharedProxy>,
     services: Services,
 }
 
 impl RuntimeService {
-    /// Creates the service.
-    pub fn new(config: &RuntimeConfig) -> Self {
-        let proxy = Mutex::new(Proxy::new(config.dialer.clone(), config.retries));
+    /// Creates the service, which applies the routes that it receives to `proxy`.
+    pub fn new(config: &RuntimeConfig, proxy: Option<SharedProxy>) -> Self {
         Self { containers: Containers::new(config), proxy, services: config.services.clone() }
     }
 
@@ -151,14 +154,20 @@ impl Runtime for RuntimeService {
         &self,
         request: Request<cri::SetServicesRequest>,
     ) -> Result<Response<cri::SetServicesReply>, Status> {
+        let proxy = self.proxy.as_ref().ok_or_else(|| Status::already_exists("the runtime watches Services itself"))?;
         let table = Arc::new(request.into_inner());
         self.services.store(table.clone());
-        let unbound = self.proxy.lock().await.set(&table.ports);
+        let unbound = proxy.lock().await.set(table);
         Ok(Response::new(cri::SetServicesReply { unbound }))
     }
 }
 
 impl RuntimeConfig {
+    /// Creates a proxy for Services.
+    pub(crate) fn service_proxy(&self) -> SharedProxy {
+        Arc::new(Mutex::new(Proxy::new(self.dialer.clone(), self.retries)))
+    }
+
     /// Handles a request to the firewall, which all runtimes with this configuration share.
     pub fn handle_firewall_request(
         &self,
@@ -177,7 +186,12 @@ pub struct InProcessRuntime {
 impl InProcessRuntime {
     /// Starts a runtime without containers.
     pub fn new(config: &RuntimeConfig) -> Self {
-        Self { service: Arc::new(RuntimeService::new(config)) }
+        Self::with_proxy(config, config.service_proxy())
+    }
+
+    /// Like [`Self::new`], with a proxy that the caller controls too.
+    pub(crate) fn with_proxy(config: &RuntimeConfig, proxy: SharedProxy) -> Self {
+        Self { service: Arc::new(RuntimeService::new(config, Some(proxy))) }
     }
 
     /// Handles a request.

@@ -49,13 +49,22 @@ async fn pods_of_lost_node_are_replaced_and_removed_when_it_returns() {
 }
 
 #[tokio::test]
-async fn deleted_node_registers_again() {
+async fn deleted_node_registers_again_only_when_its_kubelet_restarts() {
     let lab = Lab::with_size(1, 1, 2).await.unwrap();
     lab.create(KUBIA).await.unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
     let before = nodes.get("node-1").await.unwrap().metadata.uid;
     nodes.delete("node-1", DeleteParams::default()).await.unwrap();
+    // This takes longer than several heartbeats.
+    wait_for("the node's pods to be removed", || async {
+        let pods = lab.pods().list("", "spec.nodeName=node-1").await.map_err(|error| error.to_string())?;
+        holds(pods.is_empty(), pods.len().to_string())
+    })
+    .await
+    .unwrap();
+    assert!(nodes.get("node-1").await.unwrap_err().is_not_found());
+    lab.ctl().unwrap().succeed("cluster restart kubelet-1").await.unwrap();
     wait_for("the node to register again", || async {
         let node = nodes.get("node-1").await.map_err(|error| error.to_string())?;
         let ready = node.status.conditions.iter().any(|c| c.r#type == "Ready" && c.status == "True");

@@ -14,7 +14,7 @@ async fn fault_command_injects_lists_and_heals_faults() {
     assert!(cut.stderr.contains("client-0.kubeconfig"), "{cut:?}");
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
     let rejected = ctl.run(linked).await.unwrap();
-    assert!(rejected.code == 1 && rejected.stderr.starts_with("Unable to connect"), "{rejected:?}");
+    assert!(rejected.code == 1 && rejected.stderr.contains("Unable to connect"), "{rejected:?}");
     // The admin's kubeconfig does not go through the link proxy, so the cut does not affect it.
     ctl.succeed("get ns").await.unwrap();
     for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {

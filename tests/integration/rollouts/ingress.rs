@@ -1,10 +1,13 @@
 //! Tests that Ingresses and Gateway API route requests in a running cluster.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
+use squall_server::ports;
 use squall_tests::{Ctl, Lab, holds, wait_for};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 
 const APP: &str = "
 apiVersion: v1
@@ -102,8 +105,8 @@ pub async fn wait_for_response(address: SocketAddr, host: &str, text: &str) {
 }
 
 #[tokio::test]
-async fn ingress_and_gateway_route_requests_through_a_failover() {
-    let mut lab = Lab::with_size(1, 2, 1).await.unwrap();
+async fn ingress_and_gateway_route_requests_without_controller_managers() {
+    let lab = Lab::with_size(1, 2, 1).await.unwrap();
     let ctl = lab.ctl().unwrap();
     lab.create(&(["v1", "v2"].map(|version| APP.replace("VERSION", version)).concat() + INGRESSES)).await.unwrap();
     let address = address_of(&ctl, "ingress shop").await.unwrap();
@@ -128,9 +131,42 @@ async fn ingress_and_gateway_route_requests_through_a_failover() {
     let foreign = ctl.succeed("get ingress foreign -o json").await.unwrap().stdout;
     assert!(!foreign.contains(&ip), "another controller's Ingress got the address: {foreign}");
 
-    let leader = lab.controller_leader().await.unwrap();
-    lab.cluster.kill(leader).unwrap();
+    ctl.succeed("fault kill controller-managers").await.unwrap();
     wait_for_response(address, "shop.example", "This is v1").await;
     lab.create(POLICY).await.unwrap();
     wait_for_response(address, "beta.example", "squall-edge-failure: blocked").await;
+}
+
+#[tokio::test]
+async fn broken_node_gets_no_requests_for_a_service_or_an_ingress() {
+    const REQUESTS: usize = 30;
+    let lab = Lab::with_size(1, 1, 2).await.unwrap();
+    let ctl = lab.ctl().unwrap();
+    ctl.succeed("cordon node-1").await.unwrap();
+    lab.create(&(APP.replace("VERSION", "v1") + INGRESSES)).await.unwrap();
+    let service = ctl.succeed("get service v1 -o jsonpath={.spec.clusterIP}:80").await.unwrap().stdout;
+    let addresses = [ports::locate(service.trim().parse().unwrap()), address_of(&ctl, "ingress shop").await.unwrap()];
+    let serves_all = || async {
+        for address in addresses.repeat(REQUESTS) {
+            let response = timeout(Duration::from_secs(1), get(address, "shop.example")).await;
+            holds(
+                matches!(&response, Ok(Ok(text)) if text.contains("This is v1")),
+                format!("{address}: {response:?}"),
+            )?;
+        }
+        Ok::<(), String>(())
+    };
+    for fault in ["kill kubelet-1", "pause node-1", "cut node-1 any", "pause controller-managers"] {
+        ctl.succeed(&format!("fault {fault}")).await.unwrap();
+        if fault.starts_with("kill") {
+            // The new pod has another address.
+            ctl.succeed("delete pod v1").await.unwrap();
+            ctl.succeed("run v1 --image=luksa/kubia:v1 --labels=app=v1").await.unwrap();
+        }
+        wait_for(fault, serves_all).await.unwrap();
+        ctl.succeed("fault heal --all").await.unwrap();
+    }
+    // node-1 is back in the load balancer, or the address would now be closed.
+    ctl.succeed("fault kill node-0").await.unwrap();
+    wait_for_response(addresses[1], "other.example", "squall-edge-failure: no-route").await;
 }

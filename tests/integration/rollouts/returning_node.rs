@@ -108,3 +108,26 @@ async fn returning_node_becomes_ready_once_and_its_pods_stay_running() {
     assert!(observed.phases.iter().all(|phase| phase == "Running"), "{observed:?}");
     assert_eq!(observed.max_restarts, 1, "{observed:?}");
 }
+
+const WRITER: &str = "
+{apiVersion: v1, kind: Pod, metadata: {name: writer}, spec: {
+    volumes: [{name: ram, emptyDir: {medium: Memory}}, {name: disk, emptyDir: {}}],
+    containers: [{name: main, image: busybox,
+        command: [sh, -c, 'echo ram >> /ram/a; echo disk >> /disk/a; cat /ram/a /disk/a; sleep 100000'],
+        volumeMounts: [{name: ram, mountPath: /ram}, {name: disk, mountPath: /disk}]}]}}";
+
+#[tokio::test]
+async fn only_a_reboot_clears_a_memory_volume() {
+    let lab = Lab::with_size(1, 1, 1).await.unwrap();
+    let ctl = lab.ctl().unwrap();
+    lab.create(WRITER).await.unwrap();
+    let logs = async |lines: &str| {
+        ctl.wait_for_output("logs writer", |text| text.lines().eq(lines.split(' '))).await.unwrap();
+    };
+    logs("ram disk").await;
+    ctl.succeed("wait pod/writer --for=condition=Ready").await.unwrap();
+    ctl.succeed("fault kill pod/writer").await.unwrap();
+    logs("ram ram disk disk").await;
+    ctl.succeed("fault kill node-0 --for 1ms").await.unwrap();
+    logs("ram disk disk disk").await;
+}

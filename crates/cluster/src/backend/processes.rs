@@ -1,16 +1,22 @@
 //! The backend whose members are processes of the operating system.
 
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::AsRawFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use jiff::Timestamp;
 use rustix::process::Signal;
+use squall_server::flags::RuntimeFlags;
 
 use super::{Backend, ClientHandle, ClientSpec};
-use crate::cluster_dir::ClusterDir;
+use crate::cluster_dir::{ClusterDir, runtime_socket};
 use crate::launcher::Launcher;
-use crate::member::{LINKS, MemberName};
+use crate::member::{LINKS, MemberName, Role};
 use crate::multi_node;
 use crate::process::{Lifetime, ProcessId, ProcessState};
 use crate::programs::empty_stdin;
@@ -26,7 +32,25 @@ pub struct Processes {
     reservation: Option<Reservation>,
 }
 
+/// How long a runtime may take to leave the load balancer before it is paused.
+const ANNOUNCEMENT_TIMEOUT: Duration = Duration::from_secs(2);
+
 impl Processes {
+    /// Lets a runtime hand the addresses of Services over to the others, because the kernel would keep assigning
+    /// connections to a frozen process. The runtime takes them back when it finds the returned stream closed.
+    fn announce_pause(&self, dir: &ClusterDir, member: MemberName) -> Option<UnixStream> {
+        let is_running = |it: MemberName| it.role == Role::Runtime && self.state(dir, it).0 == ProcessState::Running;
+        if !is_running(member) || !dir.members().into_iter().any(|other| other != member && is_running(other)) {
+            return None;
+        }
+        // The path of the directory may be too long for a socket.
+        let opened = File::open(dir.path()).ok()?;
+        let socket = runtime_socket(member.index) + RuntimeFlags::PAUSE_SUFFIX;
+        let mut stream = UnixStream::connect(format!("/proc/self/fd/{}/{socket}", opened.as_raw_fd())).ok()?;
+        stream.set_read_timeout(Some(ANNOUNCEMENT_TIMEOUT)).and_then(|()| stream.read_exact(&mut [0])).ok()?;
+        Some(stream)
+    }
+
     pub fn new(lifetime: Lifetime, reservation: Option<Reservation>) -> anyhow::Result<Self> {
         Ok(Self { launcher: Launcher::new(lifetime)?, reservation })
     }
@@ -101,6 +125,7 @@ impl Backend for Processes {
     }
 
     fn pause(&self, dir: &ClusterDir, member: MemberName) -> anyhow::Result<()> {
+        let _announcement = self.announce_pause(dir, member);
         Signals(dir).pause(member)
     }
 

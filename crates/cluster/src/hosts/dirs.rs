@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use squall_client::{ClusterEntry, Kubeconfig};
 use squall_server::flags::{
     ApiserverFlags, ArgList, ContainerFlags, ControllerManagerFlags, FaultFlags, Founder, KubeletFlags, LEASE,
-    RuntimeFlags,
+    RuntimeFlags, ServiceProxyFlags,
 };
 
 use super::layout::{Host, Layout};
@@ -186,14 +186,15 @@ fn host_spec(layout: &Layout, host: &Host) -> anyhow::Result<HostSpec> {
         add(Role::ControllerManager, index, "controller-manager", controller_manager(layout, index).to_args());
     }
     for index in &host.nodes {
+        let kubelet = kubelet(layout, *index)?;
         let runtime = RuntimeFlags {
             socket: runtime_socket(*index).into(),
             gateway: None,
+            proxy: ServiceProxyFlags::of(kubelet.clone()),
             containers: ContainerFlags::default(),
             faults: FaultFlags::default(),
         };
         add(Role::Runtime, *index, "kubelet-sim", ArgList::default().arg("runtime").and(runtime.to_args()));
-        let kubelet = kubelet(layout, *index)?;
         add(Role::Kubelet, *index, "kubelet-sim", ArgList::default().arg("agent").and(kubelet.to_args()));
     }
     let newcomer =
@@ -237,6 +238,7 @@ fn controller_manager(layout: &Layout, index: usize) -> ControllerManagerFlags {
         apiserver: urls(layout),
         timing: layout.timing,
         controllers: vec!["*".to_owned()],
+        edge_on_nodes: false,
         leader_elect_resource_name: LEASE.to_owned(),
         leader_elect_slowdown: 1,
         link_port: None,

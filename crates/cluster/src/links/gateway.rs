@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use squall_platform::net::TcpStream;
 use squall_server::links::Lanes;
-use squall_server::{confirm_connected, destination};
+use squall_server::{Gateway, confirm_connected, destination};
 
 use super::direction::{Direction, End};
 use super::proxy::{Proxy, accept_loop};
@@ -44,6 +44,9 @@ impl Proxy {
         owner_of: impl Fn(IpAddr) -> Option<End>,
     ) -> io::Result<()> {
         let target = tokio::time::timeout(DESTINATION_TIMEOUT, destination(&mut inbound)).await??;
+        if target == Gateway::OUTSIDE.into() {
+            return if self.is_cut_off(from) { Gateway::report_cut_off(&mut inbound).await } else { Ok(()) };
+        }
         let to = owner_of(target.ip()).ok_or_else(|| io::Error::other(format!("no node has the address {target}")))?;
         relay(inbound, target, &self.lanes(Direction { from, to })).await
     }
@@ -79,7 +82,6 @@ async fn connect(target: SocketAddr, Lanes { forward, back }: &Lanes) -> io::Res
 #[cfg(test)]
 mod tests {
     use squall_platform::net::TcpListener;
-    use squall_server::Gateway;
     use squall_server::faults::{Fault, LinkFault, Passage, Target, What};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -142,6 +144,10 @@ mod tests {
         });
         assert!(waited.await.is_ok(), "{:?}", proxy.list());
         assert!(!request.is_finished());
+        assert!(!gateway.is_cut_off().await);
+        proxy.inject(Fault { name: "all".to_owned(), ..fault("", "kubelet-0", Passage::Held) }).unwrap();
+        assert!(gateway.is_cut_off().await);
+        proxy.heal("all");
         assert_eq!(proxy.heal("fault").unwrap().text, "1 connections kept waiting");
         assert_eq!(request.await.unwrap().unwrap(), "hello");
         let unroutable = "192.0.2.1:80".parse().unwrap();

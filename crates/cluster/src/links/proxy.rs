@@ -12,7 +12,7 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_platform::net::TcpStream;
 use squall_platform::task;
 use squall_server::faults::{Fault, InForce, Receipt, Target, What};
-use squall_server::links::{Lanes, LinkTable, receipt};
+use squall_server::links::{Lanes, LinkTable, OUTSIDE, receipt};
 use squall_server::{direct, ports};
 
 use super::direction::{Direction, End, check_ends};
@@ -74,6 +74,11 @@ impl Proxy {
 
     pub(super) fn add_balanced(&self, from: End) {
         self.state().balanced.insert(from);
+    }
+
+    /// Returns whether a fault cuts an end off from everything outside the cluster.
+    pub(super) fn is_cut_off(&self, end: End) -> bool {
+        !self.state().table.lanes(&end.to_string(), OUTSIDE).is_open()
     }
 
     /// Returns the lanes of both directions, with the active faults applied.

@@ -1,7 +1,7 @@
 //! Starts and stops an edge.
 
 use std::io;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,13 +45,23 @@ pub struct Edge {
 }
 
 impl Edge {
+    /// Returns the address of a cluster's edge, `127.C.32.1:80`, for an apiserver at `https://127.C.48.N:6443`. A
+    /// cluster has none in a simulation, or if it spans several hosts.
+    #[must_use]
+    pub fn address_in_cluster(apiservers: &[String]) -> Option<SocketAddr> {
+        let host = apiservers.first()?.strip_prefix("https://")?.rsplit_once(':')?.0;
+        let [127, cluster, 48, _] = host.parse::<Ipv4Addr>().ok()?.octets() else { return None };
+        (!squall_platform::is_simulated()).then(|| SocketAddr::from(([127, cluster, 32, 1], 80)))
+    }
+
     /// Starts an edge with its own watches, and returns once it knows the cluster's routes and endpoints. Its delays
     /// follow the cluster's timing profile.
     pub async fn start(client: Client, config: Config) -> io::Result<Self> {
         let listener = TcpListener::bind(config.address)?;
         let nodes = Api::<Node>::new(client.clone(), "").list("", "").await.map_err(io::Error::other)?;
         let divisor = nodes.iter().find_map(|node| node.metadata.annotations.get(DIVISOR)?.parse().ok());
-        let (mut watches, inputs) = Watches::start(client.clone(), divisor.unwrap_or(1)).await;
+        let mut watches = Watches::new(client.clone());
+        let inputs = watches.start(divisor.unwrap_or(1)).await;
         if config.settings.profile.is_none() || config.settings.resolve().layer == Layer::Http {
             watches.follow_routes().await;
         }
@@ -116,5 +126,19 @@ impl Edge {
     #[must_use]
     pub fn pod_of(&self, client: SocketAddr) -> Option<IpAddr> {
         self.clients.pod_of(client)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_loopback_cluster_has_an_edge() {
+        let address = |apiserver: &str| Edge::address_in_cluster(&[apiserver.to_owned()]);
+        assert_eq!(address("https://127.91.48.2:6443").unwrap().to_string(), "127.91.32.1:80");
+        for other in ["https://10.0.48.1:6443", "https://127.0.0.1:6443", "https://api.example:6443", ""] {
+            assert_eq!(address(other), None, "{other}");
+        }
     }
 }

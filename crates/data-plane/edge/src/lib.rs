@@ -40,3 +40,4 @@ pub use inputs::{Changes, Inputs};
 pub use kinds::{configures_edge, is_entry_point};
 pub use profile::{Layer, Profile, ProfileName, Targets};
 pub use settings::Settings;
+pub use watches::Watches;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use squall_api::apiextensions::v1::CustomResourceDefinition;
-use squall_api::core::v1::{Namespace, Pod};
+use squall_api::core::v1::{Namespace, Pod, Service};
+use squall_api::discovery::v1::EndpointSlice;
 use squall_api::kinds::{CustomName, Meta, has_condition};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
@@ -15,15 +16,18 @@ use squall_platform::task::JoinSet;
 use tokio::sync::Notify;
 
 use crate::inputs::{Changes, Inputs};
-use crate::kinds::is_read;
+use crate::kinds::{is_entry_point, is_read};
 
 /// The delay before a rejected watch is retried. The apiserver may not know a new kind yet.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// How long a new watch may keep the next ones from starting. Its kind may have been deleted again.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(10);
 
+/// The watches that feed the [`Inputs`] of an edge. They stop when this is dropped.
 pub struct Watches {
     client: Client,
+    services: Cache<Service>,
+    slices: Cache<EndpointSlice>,
     changes: Arc<Changes>,
     pods: Cache<Pod>,
     namespaces: Cache<Namespace>,
@@ -58,10 +62,13 @@ impl TryFrom<Object> for Untyped {
 }
 
 impl Watches {
-    /// Starts the watches of Services, EndpointSlices and NetworkPolicies, and returns the inputs that they feed.
-    pub async fn start(client: Client, divisor: u32) -> (Self, Inputs) {
-        let mut watches = Self {
+    /// Creates a set without any watch.
+    #[must_use]
+    pub fn new(client: Client) -> Self {
+        Self {
             client,
+            services: Cache::new(),
+            slices: Cache::new(),
             changes: Arc::default(),
             pods: Cache::new(),
             namespaces: Cache::new(),
@@ -70,33 +77,59 @@ impl Watches {
             started: Vec::new(),
             rescan: Arc::default(),
             tasks: JoinSet::new(),
-        };
-        let objects = watches.objects.clone();
-        let inputs = Inputs {
-            services: Cache::new(),
-            slices: Cache::new(),
-            pods: watches.pods.clone(),
-            namespaces: watches.namespaces.clone(),
+        }
+    }
+
+    /// Starts the watches of Services, EndpointSlices and NetworkPolicies, and returns the inputs that they feed.
+    pub async fn start(&mut self, divisor: u32) -> Inputs {
+        self.follow(Kind::Service, self.services.clone(), Changes::routes).await;
+        self.follow(Kind::EndpointSlice, self.slices.clone(), Changes::endpoints).await;
+        self.follow_networking("networkpolicies").await;
+        let objects = self.objects.clone();
+        Inputs {
+            services: self.services.clone(),
+            slices: self.slices.clone(),
+            pods: self.pods.clone(),
+            namespaces: self.namespaces.clone(),
             objects: Box::new(move || {
                 objects.lock().values().flat_map(Cache::all).map(|object| object.0.to_json()).collect()
             }),
-            changes: watches.changes.clone(),
+            changes: self.changes.clone(),
             divisor,
-        };
-        watches.follow(Kind::Service, inputs.services.clone(), Changes::routes).await;
-        watches.follow(Kind::EndpointSlice, inputs.slices.clone(), Changes::endpoints).await;
-        watches.follow_networking("networkpolicies").await;
-        (watches, inputs)
+        }
+    }
+
+    /// Waits until the cluster has an Ingress or a Gateway. Until then, only routes are watched.
+    pub async fn wait_until_needed(&mut self) {
+        self.follow_routes().await;
+        self.extend_until(Self::is_needed).await;
+    }
+
+    /// Waits until the cluster has no Ingress and no Gateway.
+    pub async fn wait_until_unneeded(&mut self) {
+        self.extend_until(|watches| !watches.is_needed()).await;
+    }
+
+    fn is_needed(&self) -> bool {
+        self.objects.lock().iter().any(|(kind, cache)| is_entry_point(*kind) && !cache.is_empty())
+    }
+
+    async fn extend_until(&mut self, is_done: fn(&Self) -> bool) {
+        self.extend().await;
+        while !is_done(self) {
+            self.rescan.notified().await;
+            self.extend().await;
+        }
     }
 
     /// Starts the watches of routes and their classes.
-    pub async fn follow_routes(&mut self) {
+    pub(crate) async fn follow_routes(&mut self) {
         self.follow_networking("ingresses").await;
         self.follow_networking("ingressclasses").await;
         self.follow(Kind::CustomResourceDefinition, self.definitions.clone(), |_| {}).await;
     }
 
-    pub async fn follow_pods(&mut self) {
+    pub(crate) async fn follow_pods(&mut self) {
         self.follow(Kind::Pod, self.pods.clone(), Changes::pods).await;
     }
 
@@ -115,11 +148,8 @@ impl Watches {
     }
 
     /// Keeps the watches running, and starts more when needed. Never returns.
-    pub async fn run(mut self) {
-        loop {
-            self.rescan.notified().await;
-            self.extend().await;
-        }
+    pub(crate) async fn run(mut self) {
+        self.extend_until(|_| false).await;
     }
 
     async fn follow_networking(&mut self, plural: &str) {
@@ -144,7 +174,7 @@ impl Watches {
         self.started.push(kind);
         let (client, changes, filled) = (self.client.clone(), self.changes.clone(), cache.clone());
         let adds_watches = ["CustomResourceDefinition", "NetworkPolicy"].contains(&kind.info().kind);
-        let rescan = adds_watches.then(|| self.rescan.clone());
+        let rescan = (adds_watches || is_entry_point(kind)).then(|| self.rescan.clone());
         self.tasks.spawn(async move {
             loop {
                 let changed = |_| {

@@ -10,11 +10,13 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use squall_platform::net::TcpStream;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::links::LinkStream;
+use crate::links::{LinkStream, is_outside_link_open};
 use crate::ports;
 
 /// The byte that the gateway sends when it is connected to the target.
 const CONNECTED: u8 = 1;
+/// The byte that the gateway sends for [`Gateway::OUTSIDE`] if the client is cut off.
+const CUT_OFF: u8 = 0;
 
 /// How to reach nodes and pods: through a gateway, or directly if there is no address.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -23,6 +25,9 @@ pub struct Gateway {
 }
 
 impl Gateway {
+    /// The target that stands for everything outside the cluster. The gateway only says whether the link to it is open.
+    pub const OUTSIDE: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::UNSPECIFIED, 0);
+
     /// Creates a gateway that listens at this address; without an address, connections are direct.
     #[must_use]
     pub const fn new(address: Option<SocketAddr>) -> Self {
@@ -44,6 +49,25 @@ impl Gateway {
             CONNECTED => Ok(stream.into()),
             other => Err(io::Error::other(format!("unexpected byte {other} from the gateway {gateway}"))),
         }
+    }
+
+    /// Returns whether a fault cuts this process off from everything outside the cluster.
+    pub async fn is_cut_off(self) -> bool {
+        let Some(gateway) = self.address else { return !is_outside_link_open() };
+        let asking = async {
+            let mut stream = ports::connect(gateway).await?;
+            stream.write_all(&encode(Self::OUTSIDE)).await?;
+            stream.read_u8().await
+        };
+        asking.await.is_ok_and(|reply| reply == CUT_OFF)
+    }
+
+    /// Answers [`Self::is_cut_off`] with `true`, on the gateway's side.
+    ///
+    /// # Errors
+    /// If the client has disconnected.
+    pub async fn report_cut_off(stream: &mut TcpStream) -> io::Result<()> {
+        stream.write_u8(CUT_OFF).await
     }
 }
 

@@ -74,8 +74,13 @@ impl Timing {
     /// Converts seconds from an object to real time in this profile. Negative numbers count as 0.
     #[must_use]
     pub fn seconds(&self, seconds: i64) -> Duration {
-        let seconds = Duration::from_secs(u64::try_from(seconds).unwrap_or(0));
-        seconds.checked_div(self.divisor).unwrap_or(seconds)
+        self.real_time(Duration::from_secs(u64::try_from(seconds).unwrap_or(0)))
+    }
+
+    /// Converts cluster time to real time.
+    #[must_use]
+    pub fn real_time(&self, cluster_time: Duration) -> Duration {
+        cluster_time.checked_div(self.divisor).unwrap_or(cluster_time)
     }
 }
 

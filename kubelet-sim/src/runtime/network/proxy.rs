@@ -1,6 +1,9 @@
 //! The Service data plane, which forwards each connection to one of the Service's backends. The backend is chosen at
 //! random, unless `sessionAffinity: ClientIP` fixes it for each client. As with kube-proxy, the connection fails if
 //! that backend refuses it. With `--retry-backends`, the proxy tries the next backend instead.
+//!
+//! All nodes listen on the addresses of Services, and the kernel spreads the connections like a load balancer. A node
+//! leaves that load balancer with [`Proxy::withdraw`].
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -11,11 +14,12 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use squall_collections::Order;
 use squall_platform::net::{TcpListener, TcpStream};
-use squall_platform::task::{self, AbortHandle};
+use squall_platform::task::{self, JoinHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
 use squall_server::ports;
 use tokio::time::Instant;
+use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::backends::{rank, socket_address};
 use super::dialer::Dialer;
@@ -49,6 +53,15 @@ struct Table {
 }
 
 impl Table {
+    /// Returns the backends to try for a connection.
+    fn attempts(&self, client: IpAddr, retries: Retries) -> Vec<SocketAddr> {
+        let mut order = self.order(client);
+        if retries == Retries::None {
+            order.truncate(1);
+        }
+        order
+    }
+
     /// Returns the backends in the order in which to try them for a client. With affinity, each client has its own
     /// order, which is the same on every node. When a backend is added or removed, most clients keep their first choice
     /// (rendezvous hashing).
@@ -65,34 +78,61 @@ impl Table {
 
 /// The listeners of all services.
 pub struct Proxy {
+    table: Arc<cri::SetServicesRequest>,
     frontends: HashMap<SocketAddr, Frontend>,
     dialer: Dialer,
     retries: Retries,
+    /// Whether the proxy leaves an address to the other nodes that listen on it.
+    is_withdrawn: bool,
 }
 
 struct Frontend {
     backends: Backends,
-    task: AbortHandle,
-}
-
-impl Drop for Frontend {
-    fn drop(&mut self) {
-        self.task.abort();
-    }
+    /// Accepts connections until `running` is dropped, and then returns its listener.
+    task: JoinHandle<TcpListener>,
+    running: DropGuard,
 }
 
 impl Proxy {
     /// Creates a proxy without listeners.
     pub fn new(dialer: Dialer, retries: Retries) -> Self {
         let retries = if Mutant::OneBackend.is_on() { Retries::None } else { retries };
-        Self { frontends: HashMap::new(), dialer, retries }
+        Self { table: Arc::default(), frontends: HashMap::new(), dialer, retries, is_withdrawn: false }
+    }
+
+    /// Stops listening on the addresses that other nodes serve too. As with a load balancer whose targets all fail their
+    /// health checks, the last node keeps its traffic. `node` is this node's own address.
+    pub async fn withdraw(&mut self, node: IpAddr) {
+        self.is_withdrawn = true;
+        let shared: Vec<_> = self.frontends.extract_if(|address, _| address.ip() != node).collect();
+        let mut stopped = Vec::new();
+        for (_, Frontend { backends, task, running }) in shared {
+            drop(running);
+            stopped.extend(task.await.map(|listener| (listener, backends)));
+        }
+        for (listener, backends) in stopped {
+            for client in listener.close() {
+                let Ok(from) = client.peer_addr() else { continue };
+                let order = backends.load().attempts(from.ip(), self.retries);
+                task::spawn(forward(client, from, order, self.dialer.clone()));
+            }
+        }
+        self.set(self.table.clone());
+    }
+
+    /// Ends the effect of [`Self::withdraw`].
+    pub fn rejoin(&mut self) {
+        if std::mem::take(&mut self.is_withdrawn) {
+            self.set(self.table.clone());
+        }
     }
 
     /// Applies the table: listens on each address that has backends, and stops listening on all others. Returns the
     /// addresses that could not be bound as requested, with the reason. Existing connections stay open.
-    pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
+    pub fn set(&mut self, table: Arc<cri::SetServicesRequest>) -> Vec<cri::Unbound> {
+        self.table = table;
         let mut desired: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
-        for port in ports.iter().filter(|port| !port.udp && port.client_nodes.is_empty()) {
+        for port in self.table.ports.iter().filter(|port| !port.udp && port.client_nodes.is_empty()) {
             let backends: Vec<SocketAddr> = port.backends.iter().filter_map(socket_address).collect();
             for frontend in port.frontends.iter().filter_map(socket_address).filter(|_| !backends.is_empty()) {
                 let table = Table { backends: backends.clone(), client_affinity: port.client_affinity };
@@ -105,13 +145,19 @@ impl Proxy {
             let mut report_unbound = |reason| unbound.push(cri::Unbound { name: name.to_owned(), reason });
             match self.frontends.get(&address) {
                 Some(frontend) => frontend.backends.store(Arc::new(table)),
+                None if self.is_withdrawn && has_listener(address) => {}
                 None => match listen(address) {
                     Ok((listener, problem)) => {
                         problem.into_iter().for_each(&mut report_unbound);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
-                        let accepting = accept(listener, backends.clone(), self.dialer.clone(), self.retries);
-                        let task = task::spawn(accepting).abort_handle();
-                        self.frontends.insert(address, Frontend { backends, task });
+                        let (served, dialer, retries) = (backends.clone(), self.dialer.clone(), self.retries);
+                        let stopped = CancellationToken::new();
+                        let running = stopped.clone().drop_guard();
+                        let task = task::spawn(async move {
+                            stopped.run_until_cancelled(accept(&listener, served, dialer, retries)).await;
+                            listener
+                        });
+                        self.frontends.insert(address, Frontend { backends, task, running });
                     }
                     Err(error) => report_unbound(format!("{address} is not served: {error}")),
                 },
@@ -129,16 +175,17 @@ fn listen(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)>
     Ok((listener, notice))
 }
 
-async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
+fn has_listener(address: SocketAddr) -> bool {
+    ports::bind(address).is_err_and(|error| error.kind() == std::io::ErrorKind::AddrInUse)
+}
+
+async fn accept(listener: &TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
     // If the listener is a node port, its address belongs to a node. A partition of that node must pause the
     // connections.
     let node_link = listener.local_addr().ok().and_then(|address| (dialer.links)(address.ip()));
     loop {
         if let Ok((client, from)) = listener.accept().await {
-            let mut order = backends.load().order(from.ip());
-            if retries == Retries::None {
-                order.truncate(1);
-            }
+            let order = backends.load().attempts(from.ip(), retries);
             let node_link = node_link.clone();
             let forwarding = forward(client, from, order, dialer.clone());
             task::spawn(async move {
@@ -215,7 +262,7 @@ mod tests {
         let frontend = TcpListener::bind(any_port).unwrap();
         let address = frontend.local_addr().unwrap();
         let dialer = Dialer::new(Gateway::default(), Default::default());
-        task::spawn(accept(frontend, table, dialer, retries));
+        task::spawn(async move { accept(&frontend, table, dialer, retries).await });
         task::spawn(async move {
             loop {
                 let (mut stream, _) = alive.accept().await.unwrap();

@@ -6,10 +6,14 @@ use serde_json::{Value, json};
 use squall_tests::runs::{Workdir, outcome, reasons};
 
 const EXPERIMENT: &str = "{apiVersion: chaos-mesh.org/v1alpha1, kind: PodChaos, metadata: {name: mine}, \
-    spec: {action: pod-failure, mode: fixed, value: '2', duration: 3s, selector: {labelSelectors: {app: web}}}}";
+    spec: {action: pod-failure, mode: fixed, value: '2', duration: 30s, selector: {labelSelectors: {app: web}}}}";
 
 /// Runs steps on three pods of `web` on `node-0`, whose readiness probe needs the pod of `db` on `node-1`.
 async fn simulate(steps: &str) -> Value {
+    simulate_with("fast", steps).await
+}
+
+async fn simulate_with(timing: &str, steps: &str) -> Value {
     let app = |kind: &str, name: &str, replicas: u8, node: &str| {
         let labels = json!({"app": name});
         let probe = json!({"httpGet": {"port": 8080}, "periodSeconds": 1});
@@ -30,7 +34,7 @@ async fn simulate(steps: &str) -> Value {
     let workdir = Workdir::new();
     std::fs::write(workdir.path().join("a.yaml"), scenario).unwrap();
     std::fs::write(workdir.path().join("experiment.yaml"), EXPERIMENT).unwrap();
-    workdir.simulate("chaos run a.yaml").await.records.remove(0)
+    workdir.simulate(&format!("chaos run a.yaml --timing {timing}")).await.records.remove(0)
 }
 
 async fn passes(steps: &str) -> Value {
@@ -56,12 +60,31 @@ async fn probes_feel_each_fault_until_it_is_healed() {
         ("cut: {from: pod/db-0, to: 2 of deployment/web, oneWay: true}", 2),
         ("cut: {from: deployment/web, to: pod/db-0, reset: true}", 1),
         ("cut: {from: node-0, to: node-1}", 1),
-        ("slow: {from: deployment/web, to: pod/db-0, delay: 200ms}", 1),
-        ("slow: {from: deployment/web, to: pod/db-0, delay: 5ms}", 4),
+        ("slow: {from: deployment/web, to: pod/db-0, delay: 2s}", 1),
+        ("slow: {from: deployment/web, to: pod/db-0, delay: 100ms}", 4),
     ] {
         passes(&format!("{{fault: {{{fault}}}, name: f}}, {}, {{heal: f}}, {}", ready(ready_pods), ready(4))).await;
     }
     passes(&format!("{{chaosMesh: experiment.yaml}}, {}, {{heal: mine}}, {}", ready(2), ready(4))).await;
+}
+
+#[tokio::test]
+async fn experiment_lasts_in_cluster_time() {
+    for (timing, seconds) in [("fast", 3), ("k8s", 30)] {
+        let record = simulate_with(timing, "{chaosMesh: experiment.yaml}").await;
+        let [from, to] =
+            ["from", "to"].map(|end| squall_api::duration::parse(record["faults"][0][end].as_str().unwrap()).unwrap());
+        assert_eq!(to.saturating_sub(from).as_secs(), seconds, "{timing}");
+    }
+}
+
+#[tokio::test]
+async fn service_outlives_a_broken_node_without_its_pods() {
+    let update =
+        "{ctl: set image deployment/web main=web:v2}, {sleep: 10s}, {load: {service: web, rate: 50}}, {sleep: 3s}";
+    for fault in ["kill: kubelet-2", "pause: kubelet-2", "pause: node-2", "cut: {from: node-2}"] {
+        passes(&format!("{{fault: {{{fault}}}}}, {update}, {{await: {{failedRequests: 0}}, within: 1ms}}")).await;
+    }
 }
 
 #[tokio::test]
@@ -84,10 +107,11 @@ async fn fault_follows_new_pods_and_the_report_names_the_stuck_rollout() {
 
 #[tokio::test]
 async fn requests_are_judged_by_their_share_and_latency() {
-    let slow = "slow: {from: deployment/web, delay: 5ms}";
+    let slow = "slow: {from: deployment/web, delay: 50ms}";
     for (fault, limits, expected) in [
         (slow, "p50: 10ms", "fail"),
         (slow, "p99: 50ms, failed: 0%", "pass"),
+        ("slow: {from: node-0, to: node-1, delay: 50ms}", "p99: 50ms, failed: 0%", "pass"),
         ("unready: pods", "failed: 0.1%", "fail"),
         ("unready: pods", "failed: 90%", "degraded"),
     ] {

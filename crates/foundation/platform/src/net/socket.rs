@@ -36,6 +36,27 @@ impl TcpListener {
         }
     }
 
+    /// Stops listening, and returns the connections that were waiting. Dropping the listener would reset them.
+    #[must_use]
+    pub fn close(self) -> Vec<TcpStream> {
+        match self.0 {
+            ListenerKind::System(listener) => {
+                // Only the kernel knows of the latest connections.
+                let waiting: Vec<_> = listener
+                    .into_std()
+                    .map(|listener| listener.incoming().map_while(Result::ok).collect())
+                    .unwrap_or_default();
+                let register = |stream: std::net::TcpStream| {
+                    stream.set_nonblocking(true).and_then(|()| tokio::net::TcpStream::from_std(stream)).ok()
+                };
+                waiting.into_iter().filter_map(register).map(TcpStream::from).collect()
+            }
+            ListenerKind::Simulated(mut listener, _) => {
+                std::iter::from_fn(|| listener.try_accept()).map(TcpStream::simulated).collect()
+            }
+        }
+    }
+
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             ListenerKind::System(listener) => listener.local_addr(),

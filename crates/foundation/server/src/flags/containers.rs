@@ -39,6 +39,14 @@ pub struct ContainerFlags {
     /// Base directory for relative paths in image names such as process:./web
     #[arg(long = "program-folder", value_name = "DIR")]
     pub program_dir: Option<PathBuf>,
+
+    /// Serve Ingresses and Gateways, and read them with this certificate (PEM)
+    #[arg(long, value_name = "FILE", requires_all = ["edge_key", "apiserver"])]
+    pub edge_cert: Option<PathBuf>,
+
+    /// Private key of --edge-cert (PEM)
+    #[arg(long, value_name = "FILE", requires = "edge_cert")]
+    pub edge_key: Option<PathBuf>,
 }
 
 /// How the real program of a process image, such as `process:./web`, is isolated from the host.
@@ -71,7 +79,8 @@ impl ContainerFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { images, strict_images, retry_backends, losses, process_images, program_dir } = self;
+        let Self { images, strict_images, retry_backends, losses, process_images, program_dir, edge_cert, edge_key } =
+            self;
         ArgList::default()
             .option("images", images.as_ref())
             .switch("strict-images", *strict_images)
@@ -79,6 +88,8 @@ impl ContainerFlags {
             .option("losses", losses.as_ref())
             .flag("process-images", process_images.as_str())
             .option("program-folder", program_dir.as_ref())
+            .option("edge-cert", edge_cert.as_ref())
+            .option("edge-key", edge_key.as_ref())
     }
 }
 
@@ -92,5 +103,7 @@ pub fn example() -> ContainerFlags {
         losses: Some("my losses".into()),
         process_images: ProcessImages::Plain,
         program_dir: Some("my programs".into()),
+        edge_cert: Some("pki/edge.crt".into()),
+        edge_key: Some("pki/edge.key".into()),
     }
 }

@@ -29,6 +29,10 @@ pub struct ControllerManagerFlags {
     #[arg(long, value_name = "NAMES", value_delimiter = ',', allow_hyphen_values = true, default_value = "*")]
     pub controllers: Vec<String>,
 
+    /// Only publish the address of Ingresses and Gateways, because the nodes serve them
+    #[arg(long)]
+    pub edge_on_nodes: bool,
+
     /// Name of the Lease for leader election
     #[arg(long, value_name = "NAME", default_value = LEASE)]
     pub leader_elect_resource_name: String,
@@ -62,6 +66,7 @@ impl ControllerManagerFlags {
             apiserver,
             timing,
             controllers,
+            edge_on_nodes,
             leader_elect_resource_name,
             leader_elect_slowdown,
             link_port,
@@ -73,6 +78,7 @@ impl ControllerManagerFlags {
             .repeated("apiserver", apiserver)
             .flag("timing", timing.as_str())
             .flag("controllers", controllers.join(","))
+            .switch("edge-on-nodes", *edge_on_nodes)
             .flag("leader-elect-resource-name", leader_elect_resource_name)
             .option("leader-elect-slowdown", (*leader_elect_slowdown != 1).then(|| leader_elect_slowdown.to_string()))
             .option("link-port", link_port.map(|port| port.to_string()))
@@ -94,6 +100,7 @@ mod tests {
             apiserver: vec!["https://127.0.0.1:6443".to_owned()],
             timing: TimingProfile::Fast,
             controllers: vec!["*".to_owned()],
+            edge_on_nodes: false,
             leader_elect_resource_name: LEASE.to_owned(),
             leader_elect_slowdown: 1,
             link_port: None,
@@ -106,6 +113,7 @@ mod tests {
             controllers: vec!["-scheduler".to_owned(), "*".to_owned()],
             leader_elect_resource_name: "other".to_owned(),
             leader_elect_slowdown: 30,
+            edge_on_nodes: true,
             link_port: Some(10_401),
             faults: fault::example(),
             ..minimal.clone()

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,7 +26,7 @@ use crate::flags::Cidr;
 /// The end that stands for all clients, which an apiserver cannot tell apart before the TLS handshake.
 const CLIENT: &str = "client-0";
 /// The end of an address that belongs to no member. Only a fault on any peer affects it.
-const OUTSIDE: &str = "outside";
+pub const OUTSIDE: &str = "outside";
 
 static LINKS: ProcessLocal<OnceLock<MemberLinks>> = ProcessLocal::new(OnceLock::new);
 
@@ -78,6 +78,12 @@ pub fn sync() -> anyhow::Result<BTreeMap<String, LinkEffects>> {
 #[must_use]
 pub fn can_clients_connect() -> bool {
     MemberLinks::of_process().and_then(|links| links.faulty_lanes(Peer::Client)).is_none_or(|lanes| lanes.is_open())
+}
+
+/// Returns whether the link between this process and [`OUTSIDE`] is open.
+pub fn is_outside_link_open() -> bool {
+    let outside = Peer::Server(Ipv4Addr::UNSPECIFIED.into());
+    MemberLinks::of_process().and_then(|links| links.faulty_lanes(outside)).is_none_or(|lanes| lanes.is_open())
 }
 
 /// Reads a file of link faults. A missing file has none.

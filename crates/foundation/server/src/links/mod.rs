@@ -16,8 +16,8 @@ mod stream;
 mod table;
 
 pub use lane::{Lane, Lanes};
-pub use member::{can_clients_connect, read_faults};
-pub(crate) use member::{init, sync};
+pub use member::{OUTSIDE, can_clients_connect, read_faults};
+pub(crate) use member::{init, is_outside_link_open, sync};
 pub(crate) use pods::PodLinks;
 pub use pods::is_pod_link_open;
 pub use squall_proto::squall::faults::v1::{LinkEffects, LinkFaults};

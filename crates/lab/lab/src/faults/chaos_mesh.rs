@@ -27,7 +27,7 @@ pub struct Experiment {
     pub name: String,
     /// The equivalent fault.
     pub fault: Fault,
-    /// How long the fault lasts, or `None` until it is healed.
+    /// How long the fault lasts in cluster time, or `None` until it is healed.
     pub duration: Option<Duration>,
 }
 

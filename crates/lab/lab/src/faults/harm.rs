@@ -39,16 +39,20 @@ pub fn process_harm(node_harm: fn(BTreeSet<String>) -> Harm, members: &[MemberNa
     }
 }
 
+/// Returns whether both ends of a link can be nodes. An end of `None` matches any end.
+pub fn carries_pod_traffic(from: Option<End>, to: Option<End>) -> bool {
+    [from, to].into_iter().flatten().all(|end| matches!(end, End::Member(member) if member.role == Role::Kubelet))
+}
+
 /// Returns the harm of a fault on `links`. An end of `None` matches any end.
 pub fn link_harm(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[MemberName]) -> Harm {
     let kubelet = |end: &Option<End>| match end {
         Some(End::Member(member)) if member.role == Role::Kubelet => Some(node_name(member)),
         _ => None,
     };
-    let may_be_a_node = |end: &Option<End>| end.is_none() || kubelet(end).is_some();
     let named_nodes: BTreeSet<String> =
         links.iter().flat_map(|(from, to)| [kubelet(from), kubelet(to)]).flatten().collect();
-    let are_between_nodes = links.iter().any(|(from, to)| may_be_a_node(from) && may_be_a_node(to));
+    let are_between_nodes = links.iter().any(|(from, to)| carries_pod_traffic(*from, *to));
     match (are_between_nodes, named_nodes.is_empty()) {
         (true, affects_all_nodes) => {
             let nodes = if affects_all_nodes { nodes_with_role(all, Role::Kubelet) } else { named_nodes };

@@ -95,9 +95,8 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     let may_exit = *survival == Survival::MayExit;
     let mut injections =
         Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm, affects_clients: false };
-    // A node resolves to its kubelet and its container runtime. Skip the runtime, which has no watches or clock to
-    // disrupt.
-    for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
+    let members = members.into_iter().filter(|member| member.role != Role::Runtime);
+    for member in members.flat_map(|member| carriers(member, what)) {
         let fault_client = context.cluster.lock().await.switch(member)?;
         match inject_with_retry(member, &fault_client, name, what, context).await {
             Ok(()) => {
@@ -119,6 +118,20 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
     }
     ensure!(!injections.all.is_empty(), NotRunning(victim.to_string()));
     Ok(injections)
+}
+
+/// Returns the members that carry out a fault for `member`. The kubelet stands for its node, whose runtime watches what
+/// the routes of Services depend on.
+fn carriers(member: MemberName, what: &Payload) -> Vec<MemberName> {
+    let runtime = MemberName { role: Role::Runtime, ..member };
+    match (member.role, what) {
+        (Role::Kubelet, Payload::Process(What::Watch(watch))) => match watch.kind.as_str() {
+            "EndpointSlice" => vec![runtime],
+            "" | "Service" => vec![member, runtime],
+            _ => vec![member],
+        },
+        _ => vec![member],
+    }
 }
 
 /// Injects the fault into one member, and retries while the member is starting.

@@ -3,9 +3,11 @@
 
 use squall_cluster::{Cluster, End, MemberName, Role};
 use squall_platform::time::Instant;
+use squall_server::Timing;
 use squall_server::faults::{Fault, LinkFault, What};
+use squall_server::flags::TimingProfile;
 
-use super::harm::link_harm;
+use super::harm::{carries_pod_traffic, link_harm};
 use super::in_process::{Holder, Injection, Injections, heal};
 use super::{FaultContext, LinkEnd};
 
@@ -18,6 +20,18 @@ pub fn arrow(one_way: bool) -> &'static str {
 pub fn describe_ends(link: &LinkFault) -> String {
     let end = |text: &str| if text.is_empty() { "any".to_owned() } else { text.to_owned() };
     format!("{} {} {}", end(&link.from), arrow(link.one_way), end(&link.to))
+}
+
+/// Converts the delays and the rate of a fault on pod traffic to real time. They are in cluster time, like the timeouts
+/// of probes.
+pub fn in_real_time(link: LinkFault, timing: TimingProfile) -> LinkFault {
+    let divisor = u64::from(Timing::of(timing).divisor);
+    LinkFault {
+        delay_ms: link.delay_ms.div_ceil(divisor),
+        jitter_ms: link.jitter_ms.div_ceil(divisor),
+        bytes_per_second: link.bytes_per_second.saturating_mul(divisor),
+        ..link
+    }
 }
 
 /// Pairs each sender with each receiver other than itself.
@@ -74,6 +88,7 @@ pub async fn inject(
 }
 
 async fn inject_one(cluster: &Cluster, name: &str, link: LinkFault, ends: [Option<End>; 2]) -> anyhow::Result<Holder> {
+    let link = if carries_pod_traffic(ends[0], ends[1]) { in_real_time(link, cluster.options().timing) } else { link };
     let has_node = ends.iter().any(|end| matches!(end, Some(End::Member(member)) if member.role == Role::Kubelet));
     // Nodes that share a process also share their connections, so only that process can partition one of them.
     if cluster.options().links || (cluster.options().crowd && has_node) {

@@ -10,7 +10,9 @@ use squall_client::ResourceRef;
 use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::{LinkFault, PodEffect, PodFault};
+use squall_server::flags::TimingProfile;
 
+use super::links::in_real_time;
 use super::pod_delivery::Delivery;
 use super::pods::{Amount, Choice, PodWatch, Pods, Source, Victim, writes};
 use super::{FaultContext, NotRunning};
@@ -40,6 +42,7 @@ pub enum PodAction {
 /// A fault on pods that has been injected.
 pub struct ActivePodFault {
     action: PodAction,
+    timing: TimingProfile,
     description: String,
     /// The victims, or the two ends of a link. An end without a choice is any peer.
     choices: [Option<Choice>; 2],
@@ -73,6 +76,7 @@ impl ActivePodFault {
         description: String,
         context: &FaultContext<'_>,
     ) -> anyhow::Result<Self> {
+        let timing = context.cluster.lock().await.options().timing;
         let [first, second] = selections
             .map(|pods| pods.map(|pods| Choice::new(pods, context.namespace)).transpose().map_err(anyhow::Error::msg));
         let choices = [first?, second?];
@@ -84,8 +88,18 @@ impl ActivePodFault {
         }
         let delivery = Delivery::new(name, context).await;
         let (struck, failed) = Default::default();
-        let mut fault =
-            Self { action, description, choices, watch, delivery, struck, failed, since: Instant::now(), error: None };
+        let mut fault = Self {
+            action,
+            timing,
+            description,
+            choices,
+            watch,
+            delivery,
+            struck,
+            failed,
+            since: Instant::now(),
+            error: None,
+        };
         fault.choose();
         for choice in fault.choices.iter().flatten() {
             let selection = &choice.selection;
@@ -216,6 +230,9 @@ impl ActivePodFault {
         let [from, to] = self.choices.each_ref().map(|choice| choice.as_ref().map(addresses).unwrap_or_default());
         let link =
             if let PodAction::Link(link) = &self.action { Some(LinkFault { from, to, ..link.clone() }) } else { None };
+        // The probes of a real program keep their full timeouts.
+        let timing = if self.current().any(|victim| is_real(&victim.pod)) { TimingProfile::K8s } else { self.timing };
+        let link = link.map(|link| in_real_time(link, timing));
         let names = list(self.current().map(|victim| victim.pod.metadata.name.as_str()));
         PodFault { description: format!("{}: {names}", self.description), effect: effect.into(), ids, link }
     }
@@ -235,6 +252,12 @@ impl ActivePodFault {
         }
         Ok(())
     }
+}
+
+/// Returns whether a pod runs a real program or image, which the kubelet shows in the ID of the image.
+fn is_real(pod: &Pod) -> bool {
+    let mut ids = pod.status.container_statuses.iter().map(|status| &status.image_id);
+    ids.any(|id| id.starts_with("process:") || id.starts_with("sha256:"))
 }
 
 /// Returns the victims as the end of a link. An empty end would mean any peer.

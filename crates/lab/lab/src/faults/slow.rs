@@ -19,7 +19,7 @@ use crate::help::examples_below;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args, JsonSchema)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
-    "The peers are the same as for `fault cut`.",
+    "The peers are the same as for `fault cut`. For the traffic of pods or nodes, the delays and the rate are in cluster time.",
     &["fault slow client any --delay 100ms", "fault slow controller-leader any --delay 100ms --jitter 50ms"],
 ))]
 pub struct Slow {

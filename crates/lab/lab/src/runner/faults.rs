@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_referee::evidence::{FaultRecord, Harm, Receipt};
+use squall_server::Timing;
 use tokio::sync::{oneshot, watch};
 
 use super::arm_state::{ArmState, UserActivity};
@@ -128,6 +129,10 @@ async fn run_until_healed(
             Healing::AtEnd => drop(directive.wait_for(|directive| *directive >= Directive::StepsFinished).await),
             Healing::After(time) => {
                 completes_before(&mut directive, Directive::Heal, tokio::time::sleep(*time)).await;
+            }
+            Healing::AfterClusterTime(time) => {
+                let time = Timing::of(state.runner.timing).real_time(*time);
+                completes_before(&mut directive, Directive::Heal, tokio::time::sleep(time)).await;
             }
             Healing::When(condition) => {
                 completes_before(&mut directive, Directive::StepsFinished, wait_until(&state, condition)).await;

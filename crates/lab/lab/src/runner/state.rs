@@ -64,7 +64,7 @@ pub struct Runner {
     pub fault_changed: Notify,
     /// The writes that the arms have recorded.
     pub writes: Mutex<Vec<Write>>,
-    timing: TimingProfile,
+    pub timing: TimingProfile,
     /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
     /// one slot.
     used_client_slots: AtomicUsize,

@@ -46,6 +46,8 @@ pub enum Healing {
     AtEnd,
     /// After this time.
     After(Duration),
+    /// After this much cluster time.
+    AfterClusterTime(Duration),
     /// When a condition holds.
     When(Condition),
 }
@@ -68,6 +70,9 @@ struct FaultFields {
     at: Option<Position>,
     /// Heals the fault after this time.
     r#for: Option<DurationText>,
+    /// Whether `for` is in cluster time, like the durations in objects.
+    #[serde(default, rename = "clusterTime", skip_serializing_if = "std::ops::Not::not")]
+    cluster_time: bool,
     /// Heals the fault when this condition holds.
     until: Option<Condition>,
 }
@@ -92,9 +97,18 @@ impl ChaosMesh {
     pub(super) fn translate(&self, dir: &Path) -> Result<Vec<FaultStep>, String> {
         let step = |Experiment { name, fault, duration }| {
             let Self { after, when, at, .. } = self.clone();
-            FaultFields { fault, name, after, when, at, r#for: duration.map(DurationText), until: None }
-                .try_into()
-                .map_err(str::to_owned)
+            FaultFields {
+                fault,
+                name,
+                after,
+                when,
+                at,
+                r#for: duration.map(DurationText),
+                cluster_time: true,
+                until: None,
+            }
+            .try_into()
+            .map_err(str::to_owned)
         };
         chaos_mesh::read(&dir.join(&self.file))?.into_iter().map(step).collect()
     }
@@ -113,6 +127,7 @@ impl TryFrom<FaultFields> for FaultStep {
         };
         let healing = match (form.r#for, form.until) {
             (None, None) => Healing::AtEnd,
+            (Some(DurationText(time)), None) if form.cluster_time => Healing::AfterClusterTime(time),
             (Some(DurationText(time)), None) => Healing::After(time),
             (None, Some(condition)) => Healing::When(condition),
             (Some(_), Some(_)) => return Err("a fault can have `for` or `until`, not both"),
@@ -130,12 +145,13 @@ impl From<FaultStep> for FaultFields {
             Trigger::When(condition, Duration::ZERO) => (None, Some(condition)),
             Trigger::When(condition, time) => (Some(DurationText(time)), Some(condition)),
         };
+        let cluster_time = matches!(step.healing, Healing::AfterClusterTime(_));
         let (r#for, until) = match step.healing {
             Healing::AtEnd => (None, None),
-            Healing::After(time) => (Some(DurationText(time)), None),
+            Healing::After(time) | Healing::AfterClusterTime(time) => (Some(DurationText(time)), None),
             Healing::When(condition) => (None, Some(condition)),
         };
-        Self { fault: step.fault, name: step.name, after, when, at, r#for, until }
+        Self { fault: step.fault, name: step.name, after, when, at, r#for, cluster_time, until }
     }
 }
 

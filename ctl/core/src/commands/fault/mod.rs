@@ -16,6 +16,7 @@ use squall_cluster::{Cluster, Lifetime, own_name};
 use squall_lab::faults::Fault;
 use squall_lab::faults::chaos_mesh::{self, Experiment};
 use squall_lab::faults::ledger::{self, ActiveFault, Healed, Selection, active_faults};
+use squall_server::Timing;
 
 pub use session::Session;
 
@@ -51,15 +52,19 @@ async fn apply(args: &ExperimentArgs, dir: &Path, namespace: &str) -> Result<(),
     let experiments =
         chaos_mesh::read(&args.filename).map_err(|problem| Failure::error(problem).with_code(EXIT_USAGE))?;
     if args.dry_run {
-        let step = |it: &Experiment| json!({"fault": it.fault, "name": it.name, "for": it.duration.map(squall_api::duration::format)});
+        let step = |it: &Experiment| {
+            let (time, is_cluster_time) = it.duration.map(|time| (squall_api::duration::format(time), true)).unzip();
+            json!({"fault": it.fault, "name": it.name, "for": time, "clusterTime": is_cluster_time})
+        };
         let mut steps = experiments.iter().map(step).collect();
         manifest::remove_nulls(&mut steps);
         text(&manifest::to_yaml(&steps));
         return Ok(());
     }
+    let timing = Timing::of(open(dir)?.options().timing);
     let injections = experiments.iter().map(|Experiment { name, fault, duration }| {
         let name = Some(name.clone()).filter(|name| !name.is_empty());
-        let flags = FaultFlags { name, duration: *duration, ..FaultFlags::default() };
+        let flags = FaultFlags { name, duration: duration.map(|time| timing.real_time(time)), ..FaultFlags::default() };
         inject(std::slice::from_ref(fault), flags, dir, namespace)
     });
     Failure::all(join_all(injections).await.into_iter().filter_map(Result::err).collect())

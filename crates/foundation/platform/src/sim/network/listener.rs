@@ -11,6 +11,7 @@ use rustix::io::Errno;
 use tokio::sync::{Mutex, mpsc};
 
 use super::stream::{ROUND_TRIP, Stream};
+use crate::sim::process::{Process, State, current};
 
 /// The ports of clients, and of listeners that ask for port 0. Linux uses the same range.
 const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
@@ -29,11 +30,18 @@ pub enum Sharing {
     Shared,
 }
 
-/// The listeners of one address. Each connection goes to a random one of them.
+/// The listeners of one address. Each connection goes to a random one of them. Like a load balancer, the group skips
+/// the listeners of paused processes while it has others.
 struct Group {
     sharing: Sharing,
-    /// The accept queues. A queue is closed once its listener has been dropped.
-    queues: Vec<mpsc::Sender<Stream>>,
+    queues: Vec<Queue>,
+}
+
+/// The accept queue of a listener.
+struct Queue {
+    /// Closed once the listener has been dropped.
+    sender: mpsc::Sender<Stream>,
+    owner: Option<Process>,
 }
 
 #[derive(Default)]
@@ -50,7 +58,7 @@ impl Table {
     /// Returns the open listeners of an address, if it has any.
     fn group(&mut self, address: &Address) -> Option<&mut Group> {
         let group = self.groups.get_mut(address)?;
-        group.queues.retain(|queue| !queue.is_closed());
+        group.queues.retain(|queue| !queue.sender.is_closed());
         (!group.queues.is_empty()).then_some(group)
     }
 
@@ -64,7 +72,9 @@ impl Table {
     }
 
     fn pick_queue(&mut self, address: &Address) -> Option<mpsc::Sender<Stream>> {
-        fastrand::choice(&self.group(address)?.queues).cloned()
+        let is_paused = |queue: &&Queue| queue.owner.as_ref().is_some_and(|owner| owner.state() == State::Paused);
+        let (paused, running): (Vec<_>, Vec<_>) = self.group(address)?.queues.iter().partition(is_paused);
+        fastrand::choice(if running.is_empty() { paused } else { running }).map(|queue| queue.sender.clone())
     }
 
     fn next_port(&mut self) -> u16 {
@@ -122,9 +132,13 @@ impl Listener {
             table.check_free(&address, sharing)?;
             let group = table.groups.entry(address).or_insert_with(|| Group { sharing, queues: Vec::new() });
             group.sharing = sharing;
-            group.queues.push(sender);
+            group.queues.push(Queue { sender, owner: current() });
             Ok(Self { queue: Mutex::new(receiver) })
         })
+    }
+
+    pub fn try_accept(&mut self) -> Option<Stream> {
+        self.queue.get_mut().try_recv().ok()
     }
 
     pub async fn accept(&self) -> io::Result<Stream> {
@@ -134,7 +148,7 @@ impl Listener {
 
 impl Drop for Listener {
     fn drop(&mut self) {
-        while let Ok(waiting) = self.queue.get_mut().try_recv() {
+        while let Some(waiting) = self.try_accept() {
             waiting.reset_on_close();
         }
     }
