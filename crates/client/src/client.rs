@@ -1,48 +1,37 @@
 //! The cluster client: connections, failover and per-client options.
 //!
 //! A client uses any apiserver and fails over to the next. Each write carries a request ID, so that a retry does not
-//! apply it twice. The API methods are in `requests`.
+//! apply it twice. The API methods are in `requests`, and `call` sends them.
 
 use std::future::Future;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use squall_api::error::Reason;
-use squall_api::timing::later;
 use squall_api::{Kind, Object};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::journal::v1::Shown;
 use squall_server::flags::TlsFlags;
-use squall_server::grpc::{RARE_BOOKMARKS, REQUEST_AGE};
 use squall_server::identity::Caller;
 use squall_server::tls;
-use tokio::time::Instant;
-use tonic::metadata::MetadataValue;
+use tonic::Request;
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
-use tonic::{Code, Request, Response, Status};
 use uuid::Uuid;
 
 use crate::bearer::{AuthChannel, Bearer};
 use crate::endpoints::{Connect, Endpoints, Origin, Route, connector};
 use crate::error::Error;
 use crate::exchange::Observer;
-use crate::failover::{Attempts, OnOutage};
+use crate::failover::OnOutage;
 use crate::kubeconfig::ClusterEntry;
-use crate::retry::with_retries;
-use crate::status::api_error;
-use crate::stub::{Stub, WatchStream};
-use crate::transport::{is_transport_error, timed_out, unreachable_error};
 use crate::write_batch::WriteBatcher;
 
 /// The name in every apiserver's certificate.
 const SERVER_NAME: &str = "apiserver.squall";
 /// The default deadline of a call, including retries.
-const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
+pub(crate) const DEFAULT_DEADLINE: Duration = Duration::from_secs(15);
 /// The deadline of a client from [`Client::persistent`]. It is effectively unlimited.
 const PERSISTENT_DEADLINE: Duration = Duration::from_secs(24 * 60 * 60);
-/// The longest timeout of one attempt at one apiserver.
-const MAX_ATTEMPT_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// A hook that delays a watch event. It receives the object's kind, namespace and name, and resolves when the event may
 /// be delivered.
@@ -63,7 +52,7 @@ pub(crate) enum Bookmarks {
 /// A client of a cluster. Clones share their connections.
 #[derive(Clone)]
 pub struct Client {
-    endpoints: Arc<Endpoints>,
+    pub(crate) endpoints: Arc<Endpoints>,
     /// Identifies the leader election that this process won. The apiserver rejects writes with this fence once another
     /// leader is elected.
     fence: Option<proto::Fence>,
@@ -71,16 +60,16 @@ pub struct Client {
     based_on: Option<Shown>,
     /// The field manager recorded for writes. Empty means none.
     field_manager: &'static str,
-    deadline: Duration,
-    on_outage: OnOutage,
+    pub(crate) deadline: Duration,
+    pub(crate) on_outage: OnOutage,
     /// Called when a call has failed at every apiserver, and tries them again.
-    on_retry: Option<fn(&Error)>,
+    pub(crate) on_retry: Option<fn(&Error)>,
     /// Called after each request.
     pub(crate) observer: Option<Observer>,
     /// Delays the events of watches.
     gate: Option<Gate>,
     /// Delays requests and their responses.
-    request_gate: Option<RequestGate>,
+    pub(crate) request_gate: Option<RequestGate>,
     /// Batches writes that are ready at the same time.
     pub(crate) batcher: Option<Arc<WriteBatcher>>,
     /// The revision to read at, or `None` for the latest revision.
@@ -194,6 +183,22 @@ impl Client {
         Self { on_outage: OnOutage::Fail, ..self.clone() }
     }
 
+    /// Like [`Self::failing_fast`], but a call waits for a quorum for a minute, as a read does in Kubernetes. This function
+    /// is not part of the stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn waiting_for_quorum(&self) -> Self {
+        Self { on_outage: OnOutage::WaitForQuorum, ..self.clone() }
+    }
+
+    /// Returns a client whose calls end with the first error of an attempt that may have reached an apiserver. A call that
+    /// gets no response still waits until its deadline. This function is not part of the stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_repeats(&self) -> Self {
+        Self { on_outage: OnOutage::NeverRepeat, ..self.clone() }
+    }
+
     /// Returns a client that calls `hook` whenever a call has failed at every apiserver and tries them again.
     #[must_use]
     pub fn with_retry_hook(&self, hook: fn(&Error)) -> Self {
@@ -267,38 +272,6 @@ impl Client {
         self.deadline
     }
 
-    /// Makes one attempt to open a watch on the apiserver that responded last. Also returns the index of that
-    /// apiserver.
-    pub(crate) async fn watch(
-        &self,
-        request: proto::WatchRequest,
-        bookmarks: Bookmarks,
-    ) -> Result<(usize, WatchStream), Error> {
-        let (index, client) = self.endpoints.current();
-        let mut request = self.new_request(request)?;
-        if bookmarks == Bookmarks::Rare {
-            request.metadata_mut().insert(RARE_BOOKMARKS, MetadataValue::from_static("true"));
-        }
-        match tokio::time::timeout(MAX_ATTEMPT_TIMEOUT, client.watch(request)).await {
-            Ok(Ok(stream)) => Ok((index, stream)),
-            Ok(Err(status)) => {
-                if is_transport_error(&status) {
-                    self.endpoints.fail_over(index);
-                    return Err(unreachable_error(&self.endpoints(), &status));
-                }
-                let error = api_error(&status);
-                if error.is(Reason::ServiceUnavailable) || error.is(Reason::Timeout) {
-                    self.endpoints.fail_over(index);
-                }
-                Err(error.into())
-            }
-            Err(_) => {
-                self.endpoints.fail_over(index);
-                Err(unreachable_error(&self.endpoints(), &Status::deadline_exceeded("no response in time")))
-            }
-        }
-    }
-
     /// Switches away from the apiserver at `index`, unless another caller already has. A watch calls this when its
     /// stream breaks.
     pub(crate) fn fail_over(&self, index: usize) {
@@ -321,16 +294,6 @@ impl Client {
         }
     }
 
-    /// Returns the timeout of one attempt, which leaves time to try another apiserver.
-    fn attempt_timeout(&self) -> Duration {
-        let share = if self.endpoints.len() > 1 {
-            self.deadline.min(DEFAULT_DEADLINE).checked_div(2).unwrap_or_default()
-        } else {
-            self.deadline
-        };
-        share.min(MAX_ATTEMPT_TIMEOUT)
-    }
-
     /// Wraps a message in a request and adds the impersonation headers.
     pub(crate) fn new_request<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
         let mut request = Request::new(request);
@@ -344,104 +307,5 @@ impl Client {
             }
         }
         Ok(request)
-    }
-
-    async fn wait_at_request_gate(&self, deadline: Instant) -> Result<(), Error> {
-        let Some(request_gate) = &self.request_gate else { return Ok(()) };
-        let passed = tokio::time::timeout_at(deadline, request_gate()).await;
-        passed.map_err(|_| unreachable_error(&self.endpoints(), &timed_out()))
-    }
-
-    pub(crate) async fn call<Q: Clone, A, F>(
-        &self,
-        request: Q,
-        call: impl Fn(Stub, Request<Q>) -> F,
-    ) -> Result<A, Error>
-    where
-        F: Future<Output = Result<Response<A>, Status>>,
-    {
-        self.call_at(request, |_, client, request| call(client, request)).await
-    }
-
-    /// Sends a request to any apiserver. `call` also receives the index of the apiserver.
-    pub(crate) async fn call_at<Q: Clone, A, F>(
-        &self,
-        request: Q,
-        call: impl Fn(usize, Stub, Request<Q>) -> F,
-    ) -> Result<A, Error>
-    where
-        F: Future<Output = Result<Response<A>, Status>>,
-    {
-        let start = Instant::now();
-        with_retries(later(start, self.deadline), || self.call_with_failover(start, &request, &call)).await
-    }
-
-    /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
-    /// unreachable. If an apiserver lags behind the requested resource version, the next apiserver is tried. If all of
-    /// them lag, the call fails.
-    async fn call_with_failover<Q: Clone, A, F>(
-        &self,
-        start: Instant,
-        request: &Q,
-        call: &impl Fn(usize, Stub, Request<Q>) -> F,
-    ) -> Result<A, Error>
-    where
-        F: Future<Output = Result<Response<A>, Status>>,
-    {
-        let deadline = later(start, self.deadline);
-        let mut attempts = Attempts::new(self.endpoints.len());
-        let mut lagging = 0_usize;
-        loop {
-            // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
-            self.wait_at_request_gate(deadline).await?;
-            let (index, client) = self.endpoints.current();
-            let timeout = deadline.saturating_duration_since(Instant::now()).min(self.attempt_timeout());
-            let mut attempt_request = self.new_request(request.clone())?;
-            attempt_request.set_timeout(timeout);
-            if attempts.may_have_arrived() {
-                let age = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
-                attempt_request.metadata_mut().insert(REQUEST_AGE, age.into());
-            }
-            // Boxed because the future is several kilobytes, which every caller would otherwise have to move.
-            let response = Box::pin(call(index, client, attempt_request));
-            let status = match tokio::time::timeout(timeout, response).await {
-                Ok(Ok(reply)) => {
-                    self.wait_at_request_gate(deadline).await?;
-                    return Ok(reply.into_inner());
-                }
-                Ok(Err(status)) if !is_transport_error(&status) && status.code() != Code::Unavailable => {
-                    let error = api_error(&status);
-                    lagging = lagging.saturating_add(usize::from(error.is(Reason::Timeout)));
-                    if !error.is(Reason::Timeout) || lagging >= self.endpoints.len() {
-                        return Err(error.into());
-                    }
-                    status
-                }
-                Ok(Err(status)) => status,
-                Err(_) => timed_out(),
-            };
-            self.endpoints.fail_over(index);
-            if let Some(delay) = self.after_failure(&mut attempts, status, deadline)? {
-                tokio::time::sleep(delay).await;
-            }
-        }
-    }
-
-    /// Returns the delay before the next attempt, or the error with which the call ends.
-    fn after_failure(
-        &self,
-        attempts: &mut Attempts,
-        status: Status,
-        deadline: Instant,
-    ) -> Result<Option<Duration>, Error> {
-        let error = unreachable_error(&self.endpoints(), &attempts.record(status));
-        let remaining = deadline.saturating_duration_since(Instant::now());
-        if remaining.is_zero() || attempts.is_hopeless(self.on_outage) {
-            return Err(error);
-        }
-        if let Some(hook) = self.on_retry.filter(|_| attempts.is_lasting(self.on_outage)) {
-            hook(&error);
-        }
-        Ok(attempts.delay().map(|delay| delay.min(remaining)))
     }
 }

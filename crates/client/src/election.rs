@@ -11,7 +11,7 @@ use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::MicroTime;
 use squall_api::timing::later;
 use squall_proto::squall::api::v1::Fence;
-use squall_server::until_next_tick;
+use squall_server::{recovery, until_next_tick};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -47,7 +47,9 @@ impl ElectorConfig {
     /// `record`. See `tryAcquireOrRenew` in client-go.
     fn may_acquire(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
         let holder = record.holder_identity.as_deref().unwrap_or_default();
-        holder.is_empty() || holder == self.identity || unchanged >= self.validity(record)
+        // Each process of kube-controller-manager has a new identity, so it waits even for the Lease of its predecessor.
+        let is_own = holder == self.identity && !recovery::follows_kubernetes();
+        holder.is_empty() || is_own || unchanged >= self.validity(record)
     }
 
     /// Returns how long a record is valid. The holder's duration applies, not this candidate's. client-go:
@@ -187,6 +189,9 @@ impl Elector {
 
     /// Renews the Lease as long as this candidate holds it. Returns when the Lease is lost.
     pub async fn hold(&mut self, term: &Term) {
+        if recovery::follows_kubernetes() {
+            return self.hold_as_client_go(term).await;
+        }
         // As in Kubernetes, the renew deadline is two thirds of the Lease duration.
         let deadline_of = |duration: Duration| later(Instant::now(), duration.mul_f64(2.0 / 3.0));
         let mut deadline = deadline_of(self.config.duration);
@@ -204,6 +209,28 @@ impl Elector {
             if Instant::now() >= deadline {
                 return;
             }
+        }
+    }
+
+    /// Renews the Lease as `renew` in client-go does. Its deadline starts anew with each renewal, and it keeps trying even
+    /// if it sees another holder. A process that was frozen thus goes on leading for a while beside its successor.
+    async fn hold_as_client_go(&self, term: &Term) {
+        let ElectorConfig { duration, retry, .. } = self.config;
+        let mut last = None;
+        loop {
+            tokio::time::sleep(retry).await;
+            let renewed = async {
+                loop {
+                    match self.renew(term, last.take(), duration).await {
+                        Ok(Some(lease)) => return lease,
+                        Ok(None) => {}
+                        Err(error) => tracing::debug!(%error, "failed to renew the lease"),
+                    }
+                    tokio::time::sleep(retry).await;
+                }
+            };
+            let Ok(lease) = tokio::time::timeout(duration.mul_f64(2.0 / 3.0), renewed).await else { return };
+            last = Some(lease);
         }
     }
 

@@ -3,15 +3,18 @@
 use std::io::ErrorKind;
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tonic::{Code, Status};
 
 use crate::status::api_error;
-use crate::transport::{io_error_kind, is_transport_error, timed_out};
+use crate::transport::{io_error_kind, is_refused_or_reset, is_transport_error, timed_out};
 
 /// The delay between two rounds of attempts over all apiservers.
 const RETRY_DELAY: Duration = Duration::from_millis(50);
 /// The same delay without a quorum, which takes at least an election to return.
 const NO_QUORUM_DELAY: Duration = Duration::from_millis(250);
+/// How long Kubernetes holds a read without a quorum (`--request-timeout` of kube-apiserver).
+const QUORUM_WAIT: Duration = Duration::from_mins(1);
 
 /// What a call does when every apiserver has rejected it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -19,13 +22,21 @@ pub enum OnOutage {
     /// It tries again until its deadline, unless nothing was listening from the start.
     Retry,
     Fail,
+    /// It fails, unless the cause is a lost quorum that may return within [`QUORUM_WAIT`].
+    WaitForQuorum,
+    /// It fails, and already does so after the first error. An attempt without a response is continued under the same
+    /// request ID, as TCP would retransmit it.
+    NeverRepeat,
 }
 
 /// The failed attempts of one call.
 pub struct Attempts {
+    start: Instant,
     apiservers: usize,
     count: usize,
     refused: usize,
+    /// Whether an attempt that may have reached an apiserver has ended with an error, and not in silence.
+    has_had_error: bool,
     /// How many of the latest attempts were refused, reset or told that there is no quorum. Other attempts got no response.
     rejected_in_a_row: usize,
     /// The latest response that named a lost quorum, and the number of its attempt.
@@ -35,17 +46,26 @@ pub struct Attempts {
 }
 
 impl Attempts {
-    pub const fn new(apiservers: usize) -> Self {
-        Self { apiservers, count: 0, refused: 0, rejected_in_a_row: 0, no_quorum: None, rejection: None }
+    pub fn new(apiservers: usize) -> Self {
+        Self {
+            start: Instant::now(),
+            apiservers,
+            count: 0,
+            refused: 0,
+            has_had_error: false,
+            rejected_in_a_row: 0,
+            no_quorum: None,
+            rejection: None,
+        }
     }
 
     /// Records a failed attempt, and returns the status that explains the failures best.
     pub fn record(&mut self, status: Status) -> Status {
-        use ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, TimedOut, UnexpectedEof};
+        use ErrorKind::{ConnectionRefused, TimedOut};
         let kind = io_error_kind(&status);
         let has_no_quorum = api_error(&status).is_no_quorum();
-        let is_rejected =
-            has_no_quorum || matches!(kind, Some(ConnectionRefused | ConnectionReset | BrokenPipe | UnexpectedEof));
+        let is_rejected = has_no_quorum || is_refused_or_reset(&status);
+        self.has_had_error |= kind != Some(ConnectionRefused) && (is_rejected || !is_transport_error(&status));
         self.count = self.count.saturating_add(1);
         self.refused = self.refused.saturating_add(usize::from(kind == Some(ConnectionRefused)));
         self.rejected_in_a_row = if is_rejected { self.rejected_in_a_row.saturating_add(1) } else { 0 };
@@ -71,12 +91,20 @@ impl Attempts {
         self.refused < self.count
     }
 
+    /// Returns whether an attempt that may have reached an apiserver has ended with an error.
+    pub const fn has_had_error(&self) -> bool {
+        self.has_had_error
+    }
+
     /// Returns whether the call must fail before its deadline.
-    pub const fn is_hopeless(&self, on_outage: OnOutage) -> bool {
+    pub fn is_hopeless(&self, on_outage: OnOutage) -> bool {
+        // The first attempt may have used an old connection, so its apiserver gets another.
+        let is_rejected_by_all = self.rejected_in_a_row > self.apiservers;
         match on_outage {
             OnOutage::Retry => self.refused == self.count && self.count >= self.apiservers.saturating_mul(2),
-            // The first attempt may have used an old connection, so its apiserver gets another.
-            OnOutage::Fail => self.rejected_in_a_row > self.apiservers,
+            OnOutage::WaitForQuorum if self.no_quorum.is_some() => self.start.elapsed() >= QUORUM_WAIT,
+            OnOutage::Fail | OnOutage::WaitForQuorum => is_rejected_by_all,
+            OnOutage::NeverRepeat => is_rejected_by_all || self.has_had_error,
         }
     }
 
@@ -85,7 +113,8 @@ impl Attempts {
         self.count > self.apiservers
             && match on_outage {
                 OnOutage::Retry => self.refused < self.count,
-                OnOutage::Fail => self.rejected_in_a_row == 0,
+                OnOutage::WaitForQuorum if self.no_quorum.is_some() => true,
+                OnOutage::Fail | OnOutage::WaitForQuorum | OnOutage::NeverRepeat => self.rejected_in_a_row == 0,
             }
     }
 
@@ -119,19 +148,21 @@ mod tests {
     #[test]
     fn outcome_depends_on_all_three_apiservers() {
         for (failures, hopeless, cause) in [
-            ("refused refused", [false, false], "refused"),
-            ("reset refused refused refused", [false, true], "refused"),
-            ("refused refused refused refused refused refused", [true, true], "refused"),
-            ("refused silent refused refused silent", [false, false], "no response"),
-            ("reset reset reset silent", [false, false], "reset"),
-            ("refused quorum refused refused", [false, true], "quorum"),
-            ("quorum silent silent silent silent", [false, false], "no response"),
+            ("refused refused", [false, false, false, false], "refused"),
+            ("reset", [false, false, false, true], "reset"),
+            ("reset refused refused refused", [false, true, true, true], "refused"),
+            ("refused refused refused refused refused refused", [true, true, true, true], "refused"),
+            ("refused silent refused refused silent", [false, false, false, false], "no response"),
+            ("reset reset reset silent", [false, false, false, true], "reset"),
+            ("refused quorum refused refused", [false, true, false, true], "quorum"),
+            ("quorum silent silent silent silent", [false, false, false, true], "no response"),
         ] {
             let mut attempts = Attempts::new(3);
             let causes: Vec<Status> = failures.split(' ').map(|name| attempts.record(status(name))).collect();
             assert!(causes.last().unwrap().message().contains(cause), "{failures}: {causes:?}");
             assert_eq!(
-                [OnOutage::Retry, OnOutage::Fail].map(|policy| attempts.is_hopeless(policy)),
+                [OnOutage::Retry, OnOutage::Fail, OnOutage::WaitForQuorum, OnOutage::NeverRepeat]
+                    .map(|policy| attempts.is_hopeless(policy)),
                 hopeless,
                 "{failures}"
             );

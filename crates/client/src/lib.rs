@@ -41,6 +41,7 @@ mod api;
 mod apiserver_discovery;
 mod bearer;
 mod cache;
+mod call;
 mod client;
 mod compat;
 mod correlate;
@@ -63,6 +64,7 @@ mod trace;
 mod transport;
 mod wait;
 mod watch;
+mod watch_backoff;
 mod write_batch;
 
 pub use access::{Identity, Review};

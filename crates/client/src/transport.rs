@@ -25,6 +25,12 @@ pub fn io_error_kind(status: &Status) -> Option<io::ErrorKind> {
     chain.filter_map(|error| error.downcast_ref()).map(io::Error::kind).last()
 }
 
+/// Returns whether the peer has refused or closed the connection.
+pub fn is_refused_or_reset(status: &Status) -> bool {
+    use io::ErrorKind::{BrokenPipe, ConnectionRefused, ConnectionReset, UnexpectedEof};
+    matches!(io_error_kind(status), Some(ConnectionRefused | ConnectionReset | BrokenPipe | UnexpectedEof))
+}
+
 pub fn unreachable_error(endpoints: &[String], status: &Status) -> Error {
     Error::Unreachable {
         endpoints: endpoints.to_vec(),

@@ -1,24 +1,21 @@
 //! A watch that never ends. When its stream breaks, it resumes on another apiserver. When its revision has expired, it
 //! relists all objects.
 
-use std::time::Duration;
-
 use squall_api::error::Reason;
 use squall_api::meta::parse_resource_version;
 use squall_api::{Kind, Object};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::watch_reply::Type;
+use squall_server::recovery;
 
+use crate::call::WatchFailure;
 use crate::client::{Bookmarks, Client};
 use crate::error::Error;
 use crate::resource::ResourceRef;
 use crate::retry::retry_after;
 use crate::status::api_error;
 use crate::stub::WatchStream;
-
-/// The bounds of the exponential backoff for reopening a watch.
-const INITIAL_BACKOFF: Duration = Duration::from_millis(20);
-const MAX_BACKOFF: Duration = Duration::from_secs(1);
+use crate::watch_backoff::WatchBackoff;
 
 /// The objects to watch.
 #[derive(Debug, Clone)]
@@ -70,7 +67,7 @@ pub struct Watch {
     /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
     bookmarks: Bookmarks,
-    backoff: Duration,
+    backoff: WatchBackoff,
     /// The next event. It is held here while the client's gate, a hook that delays watch events, has not released it.
     held: Option<Event>,
 }
@@ -85,7 +82,7 @@ impl Watch {
             stream: None,
             position: None,
             bookmarks: Bookmarks::Frequent,
-            backoff: INITIAL_BACKOFF,
+            backoff: WatchBackoff::default(),
             held: None,
         }
     }
@@ -141,7 +138,7 @@ impl Watch {
             };
             match message {
                 Ok(Some(reply)) => {
-                    self.backoff = INITIAL_BACKOFF;
+                    self.backoff.succeed();
                     if let Some(event) = self.read(reply)? {
                         return Ok(event);
                     }
@@ -172,17 +169,23 @@ impl Watch {
             ..proto::WatchRequest::default()
         };
         match self.client.watch(request, self.bookmarks).await {
-            Ok(stream) => {
-                self.stream = Some(stream);
-                return Ok(true);
-            }
-            Err(error) if error.is(Reason::Expired) => self.position = None,
-            Err(Error::Api(error)) if !is_transient(&error) => return Err(error.into()),
-            Err(error) => {
+            Ok(stream) => match self.backoff.expiry(recovery::watch_timing()).filter(|_| self.position.is_some()) {
+                Some(delay) => {
+                    drop(stream);
+                    tokio::time::sleep(delay).await;
+                }
+                None => {
+                    self.stream = Some(stream);
+                    return Ok(true);
+                }
+            },
+            Err(WatchFailure { error, .. }) if error.is(Reason::Expired) => self.position = None,
+            Err(WatchFailure { error: Error::Api(error), .. }) if !is_transient(&error) => return Err(error.into()),
+            Err(WatchFailure { error, cause }) => {
                 tracing::debug!(kind = self.selection.kind.info().kind, %error, "failed to open a watch");
                 let requested_delay = if let Error::Api(error) = &error { retry_after(error) } else { None };
-                tokio::time::sleep(self.backoff.max(requested_delay.unwrap_or_default())).await;
-                self.backoff = self.backoff.saturating_mul(2).min(MAX_BACKOFF);
+                let delay = self.backoff.fail(cause, self.client.endpoints.len(), recovery::watch_timing());
+                tokio::time::sleep(delay.max(requested_delay.unwrap_or_default())).await;
             }
         }
         Ok(false)

@@ -8,6 +8,8 @@ use squall_tests::runs::{Workdir, outcome, reasons};
 const RESET: &str = "cut: {from: client, reset: true}";
 const HANG: &str = "cut: {from: client}";
 const REFUSE: &str = "kill: apiservers";
+const NO_QUORUM: &str = "kill: quorum";
+const LOST_RESPONSE: &str = "loseResponse: 'POST replicationcontrollers #1'";
 const FINISHED: &str = "noController: old";
 const HALF_DONE: &str = "controller: {name: old, replicas: '>=1'}";
 /// The steps after which the next request is a read, and a write.
@@ -42,6 +44,7 @@ arms:
     for: {duration}
   - resume: updater
   - await: {{command: {{name: updater, is: ended}}}}
+    within: 2m
   expect:
   - that: {{{expected}}}
 "
@@ -64,6 +67,12 @@ async fn simulated_result_depends_on_the_outage_and_on_the_request() {
         (RESET, "12s", BEFORE_WRITE, "--retry", FINISHED),
         (HANG, "35s", BEFORE_WRITE, "", FINISHED),
         (HANG, "5s", BEFORE_READ, "--request-timeout=2s", HALF_DONE),
+        (NO_QUORUM, "30s", BEFORE_READ, "", FINISHED),
+        (NO_QUORUM, "70s", BEFORE_READ, "", HALF_DONE),
+        (NO_QUORUM, "30s", BEFORE_WRITE, "", HALF_DONE),
+        (LOST_RESPONSE, "5s", BEFORE_WRITE, "", HALF_DONE),
+        (LOST_RESPONSE, "5s", BEFORE_WRITE, "--retry", FINISHED),
+        ("api: {user: admin, verb: update, write: 1, answer: 504}", "5s", BEFORE_WRITE, "", HALF_DONE),
         ("kill: raft-leader", "5s", BEFORE_WRITE, "", FINISHED),
     ] {
         check(fault, duration, step, flags, expected).await;

@@ -19,6 +19,7 @@ mod listener;
 pub mod logging;
 mod panics;
 pub mod ports;
+pub mod recovery;
 mod process;
 mod shared_listener;
 mod simulation;

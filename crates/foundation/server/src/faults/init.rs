@@ -18,6 +18,7 @@ pub fn init_with(flags: &FaultFlags, target: Arc<dyn Target>) -> anyhow::Result<
     if let Some(name) = &flags.mutant {
         mutants::choose(name).map_err(anyhow::Error::msg)?;
     }
+    flags.kubernetes_recovery.into_iter().for_each(crate::recovery::follow_kubernetes);
     if let (Some(file), Some(end)) = (&flags.link_faults, &flags.link_end) {
         crate::links::init(file, end)?;
     }

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::flags::arg_list::ArgList;
+use crate::flags::timing::TimingProfile;
 
 /// The flags for fault injection and for mutants. A mutant is a process with one safety mechanism disabled.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
@@ -21,6 +22,10 @@ pub struct FaultFlags {
     #[arg(long, value_name = "NAME", requires = "link_faults", hide = true)]
     pub link_end: Option<String>,
 
+    /// Recover from faults as Kubernetes does, with the delays of this timing profile
+    #[arg(long, value_name = "TIMING", value_enum)]
+    pub kubernetes_recovery: Option<TimingProfile>,
+
     /// Disable this safety mechanism, to verify that the checks then fail
     #[arg(long, value_name = "NAME", hide = true)]
     pub mutant: Option<String>,
@@ -30,11 +35,12 @@ impl FaultFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { faults, link_faults, link_end, mutant } = self;
+        let Self { faults, link_faults, link_end, kubernetes_recovery, mutant } = self;
         ArgList::default()
             .option("faults", faults.as_ref())
             .option("link-faults", link_faults.as_ref())
             .option("link-end", link_end.as_ref())
+            .option("kubernetes-recovery", kubernetes_recovery.map(TimingProfile::as_str))
             .option("mutant", mutant.as_ref())
     }
 }
@@ -45,6 +51,7 @@ pub fn example() -> FaultFlags {
         faults: Some("run/a.faults".into()),
         link_faults: Some("run/link-faults".into()),
         link_end: Some("kubelet-0".to_owned()),
+        kubernetes_recovery: Some(TimingProfile::K8s),
         mutant: Some("no-fence".to_owned()),
     }
 }

@@ -32,6 +32,11 @@ impl Controllers {
         Self { connection, namespace: namespace.to_owned(), last_seen: RefCell::default() }
     }
 
+    /// Returns whether the latest request was a write.
+    pub fn is_writing(&self) -> bool {
+        self.connection.is_writing()
+    }
+
     pub fn into_last_seen(self) -> LastSeen {
         self.last_seen.into_inner()
     }
@@ -94,18 +99,16 @@ impl Controllers {
         change: impl Fn(&mut ReplicationController),
     ) -> Result<ReplicationController, Error> {
         let name = controller.metadata.name.clone();
-        let api = self.api(self.connection.writer());
-        Ok(self.remember(
-            update_with_retry(controller, change, |controller| api.update(controller), || self.get(&name)).await?,
-        ))
+        let update = async |controller| self.api(self.connection.writer()).update(controller).await;
+        Ok(self.remember(update_with_retry(controller, change, update, || self.get(&name)).await?))
     }
 
     /// Like `change`, for a pod.
     pub async fn change_pod(&self, pod: Pod, change: impl Fn(&mut Pod)) -> Result<Pod, Error> {
         let name = pod.metadata.name.clone();
-        let pods = self.pods(self.connection.writer());
+        let update = async |pod| self.pods(self.connection.writer()).update(pod).await;
         let get = async || self.connection.read(async |client| self.pods(client).get(&name).await).await;
-        update_with_retry(pod, change, |pod| pods.update(pod), get).await
+        update_with_retry(pod, change, update, get).await
     }
 
     /// Waits until the controller-manager has seen this version of a controller. From then on, no pod is created from

@@ -89,7 +89,9 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
         Err(failure) if failure.is_transient() => {
             let mut flags = context.connection_flags.clone();
             flags.extend(context.explicit_namespace.iter().flat_map(|namespace| ["-n".to_owned(), namespace.clone()]));
-            Err(failure.with_hint(leftovers::explain(&controllers.into_last_seen(), &args, &flags)))
+            let doubt = controllers.is_writing().then(|| "The last write may or may not have been applied.".to_owned());
+            let leftovers = leftovers::explain(&controllers.into_last_seen(), &args, &flags);
+            Err(doubt.into_iter().chain([leftovers]).fold(failure, Failure::with_hint))
         }
         result => result,
     }
