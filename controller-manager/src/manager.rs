@@ -10,7 +10,7 @@ use squall_platform::task::JoinSet;
 use squall_server::faults::mutants::Mutant;
 use squall_server::faults::wait_for_delivery;
 use squall_server::flags::ControllerManagerFlags;
-use squall_server::{Timing, Work};
+use squall_server::{Timing, Work, recovery};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
@@ -20,10 +20,20 @@ use crate::runtime::{CachedKind, Caches};
 
 /// Runs until `stopping` is cancelled.
 pub fn run(flags: ControllerManagerFlags, stopping: CancellationToken) -> Work {
-    Box::pin(run_manager(flags, stopping))
+    Box::pin(async move {
+        squall_server::faults::init(&flags.faults)?;
+        run_manager(&flags, &stopping).await?;
+        while !stopping.is_cancelled() {
+            tracing::warn!("lost the leader Lease; restarting without any state, as kube-controller-manager does");
+            run_manager(&flags, &stopping).await?;
+        }
+        Ok(())
+    })
 }
 
-async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken) -> anyhow::Result<()> {
+/// Runs until `stopping` is cancelled. With Kubernetes' recovery, also returns when this replica loses its leadership.
+async fn run_manager(flags: &ControllerManagerFlags, stopping: &CancellationToken) -> anyhow::Result<()> {
+    recovery::set_standby(true);
     let timing = Timing::of(flags.timing);
     let enabled = controllers::select(&flags.controllers).map_err(anyhow::Error::msg)?;
     let watch_filter: Gate =
@@ -31,7 +41,6 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
     let client = Client::for_component(&flags.apiserver, &flags.tls, flags.link_port)
         .context("creating a client of the apiservers")?
         .gated(watch_filter);
-    squall_server::faults::init(&flags.faults)?;
     let caches = Caches::new();
     let config = ElectorConfig {
         namespace: "kube-system".to_owned(),
@@ -44,7 +53,7 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
     let (idle, is_idle) = watch::channel(false);
     let elector =
         Elector::new(config, client.clone(), caches.leases.clone()).with_idle_renewal(idle_renewal(&timing, is_idle));
-    let ingress = IngressController::new(&flags.apiserver, &caches, timing)
+    let ingress = IngressController::new(flags, &caches, timing)
         .filter(|_| controllers::is_selected(&flags.controllers, INGRESS_CONTROLLER));
     let serving = async {
         match &ingress {
@@ -59,7 +68,7 @@ async fn run_manager(flags: ControllerManagerFlags, stopping: CancellationToken)
         never = serving => match never {},
         error = caches.follow(&client) => bail!("a watch failed permanently: {error}"),
         error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
-        () = lead(elector, &client, &caches, &enabled, ingress.as_ref(), timing, &stopping) => Ok(()),
+        () = lead(elector, &client, &caches, &enabled, ingress.as_ref(), timing, stopping) => Ok(()),
     }
 }
 
@@ -110,6 +119,7 @@ async fn lead(
             term = elector.win() => term,
             () = stopping.cancelled() => return,
         };
+        recovery::set_standby(false);
         let fenced = client.fenced(elector.fence(&term)).persistent().with_write_batching();
         let controllers = async || {
             // Wait until the caches contain the previous leader's last writes before reconciling.
@@ -123,10 +133,10 @@ async fn lead(
             (enabled.iter().map(|start| start(caches, &fenced, timing)).collect::<Vec<_>>(), publisher)
         };
         let stop = run_term(&mut elector, &term, controllers, stopping).await;
-        if stop {
-            if let Err(error) = elector.resign(&term).await {
-                tracing::warn!(%error, "failed to release the leader Lease");
-            }
+        if stop && let Err(error) = elector.resign(&term).await {
+            tracing::warn!(%error, "failed to release the leader Lease");
+        }
+        if stop || recovery::follows_kubernetes() {
             return;
         }
     }

@@ -22,7 +22,7 @@ use std::time::Duration;
 use http::header::USER_AGENT;
 use http::{HeaderMap, HeaderValue};
 use squall_api::{Error, Kind};
-use squall_server::grpc::REQUEST_AGE;
+use squall_server::grpc::{AFTER_ERROR, REQUEST_AGE};
 use squall_server::identity::Caller;
 
 use crate::authorization::{Action, Target, Verb, effective_caller, impersonate};
@@ -47,13 +47,15 @@ pub struct Handlers {
     user_agent: Option<HeaderValue>,
     /// How long ago the client first sent the request, if it says that this is a retry.
     request_age: Option<Duration>,
+    /// Whether the client says that an earlier attempt has ended with an error.
+    is_after_error: bool,
 }
 
 impl Handlers {
     /// Creates the handlers of a caller.
     #[must_use]
     pub fn new(registry: Registry, caller: Caller) -> Self {
-        Self { registry, caller, user_agent: None, request_age: None }
+        Self { registry, caller, user_agent: None, request_age: None, is_after_error: false }
     }
 
     /// Returns the handlers for a request with these headers, applying impersonation if the headers request it.
@@ -62,7 +64,8 @@ impl Handlers {
         let user_agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
         let request_age =
             headers.get(REQUEST_AGE).and_then(|age| age.to_str().ok()?.parse().ok()).map(Duration::from_millis);
-        Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent), request_age })
+        let is_after_error = request_age.is_some() && headers.contains_key(AFTER_ERROR);
+        Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent), request_age, is_after_error })
     }
 
     /// Returns the handlers for an impersonated user, if the caller may impersonate that user.

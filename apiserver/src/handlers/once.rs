@@ -2,6 +2,7 @@
 
 use squall_api::Error;
 use squall_api::error::Reason;
+use squall_server::recovery;
 
 use super::Handlers;
 use super::slow_path::ResourcePair;
@@ -16,6 +17,11 @@ impl Handlers {
     where
         F: Future<Output = Result<Reply, Error>>,
     {
+        if self.is_after_error && recovery::follows_kubernetes() {
+            return Err(Error::timeout(
+                "the write may or may not have been applied; as in Kubernetes, it is not repeated",
+            ));
+        }
         let Some(id) = repeatable_id(options) else { return run().await };
         if let Some(age) = self.request_age {
             Box::pin(self.registry.check_remembered(id, age)).await?;

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use squall_api::{Error, Kind, Object};
 use squall_server::faults::mutants::Mutant;
+use squall_server::recovery;
 use uuid::Uuid;
 
 use super::dedup::{Progress, closed_error, name_seed, reply_lost_error};
@@ -280,7 +281,7 @@ impl Registry {
         let read_at: Revision = old.as_ref().map_or(Ok(0), revision_of)?;
         let definition = stored.and_then(Object::version);
         let definition = definition.map(|version| compare_revision(&definition_key(new.kind()), version.revision()));
-        let is_fenced = !request.options.dry_run && !Mutant::NoFencing.is_on();
+        let is_fenced = !request.options.dry_run && !Mutant::NoFencing.is_on() && !recovery::follows_kubernetes();
         let election = request.options.fence.as_ref().filter(|_| is_fenced).map(fence::require_latest);
         // Deciding again would not repair these comparisons.
         if round.is_confirmed {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use squall_api::Error;
 use squall_api::timing::later;
+use squall_server::recovery;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -70,7 +71,7 @@ impl Registry {
     }
 
     /// Runs work that needs a quorum. Fails as soon as this member knows that it has none. A write that had already started
-    /// may still be applied.
+    /// may still be applied. Kubernetes' recovery instead lets the work wait until its deadline.
     pub async fn with_quorum<T>(
         &self,
         work: Pin<&mut impl Future<Output = Result<T, ProposeError>>>,
@@ -78,15 +79,19 @@ impl Registry {
         let mut lost = self.contact_lost();
         tokio::select! {
             biased;
-            _ = lost.wait_for(|lost| *lost) => Err(Error::no_quorum()),
-            result = work => Ok(result?),
+            _ = lost.wait_for(|lost| *lost), if !recovery::follows_kubernetes() => Err(Error::no_quorum()),
+            result = work => result.map_err(|error| if self.has_lost_contact() { Error::no_quorum() } else { error.into() }),
         }
     }
 
     /// Returns whether this member can serve requests, from local state only. `/readyz` reports this to load balancers.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        !*self.inner.contact.lost.borrow() && self.member().status().leader.is_some() && self.is_bootstrapped()
+        !self.has_lost_contact() && self.member().status().leader.is_some() && self.is_bootstrapped()
+    }
+
+    fn has_lost_contact(&self) -> bool {
+        *self.inner.contact.lost.borrow()
     }
 
     /// Returns a signal that becomes true when no quorum is reachable.

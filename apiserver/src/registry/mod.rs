@@ -80,6 +80,9 @@ pub use write::{Reply, create_on_update, default_name_and_namespace, default_nam
 
 /// Time limit of a request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same limits in Kubernetes: `--request-timeout` of kube-apiserver, and `ReqTimeout` of etcd.
+const KUBERNETES_READ_TIMEOUT: Duration = Duration::from_mins(1);
+const KUBERNETES_WRITE_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long to wait for a revision that this member has not reached yet.
 const REVISION_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -268,8 +271,11 @@ impl Registry {
         &self.inner.member
     }
 
-    fn deadline(&self) -> Instant {
-        later(Instant::now(), REQUEST_TIMEOUT)
+    fn deadline(in_kubernetes: Duration) -> Instant {
+        later(
+            Instant::now(),
+            if squall_server::recovery::follows_kubernetes() { in_kubernetes } else { REQUEST_TIMEOUT },
+        )
     }
 }
 

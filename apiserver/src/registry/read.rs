@@ -167,7 +167,10 @@ impl Registry {
     async fn fresh_state(&self, freshness: Freshness) -> Result<Arc<State>, Error> {
         match freshness {
             Freshness::MostRecent if Mutant::LocalReads.is_on() => {}
-            Freshness::MostRecent => self.with_quorum(pin!(self.member().read_barrier(self.deadline()))).await?,
+            Freshness::MostRecent => {
+                let deadline = Self::deadline(super::KUBERNETES_READ_TIMEOUT);
+                self.with_quorum(pin!(self.member().read_barrier(deadline))).await?;
+            }
             Freshness::Any => {}
             Freshness::NotOlderThan(revision) => self.wait_for_revision(revision).await?,
             Freshness::Exact(revision) => {

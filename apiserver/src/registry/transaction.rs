@@ -34,7 +34,8 @@ impl Registry {
         }
         let author = self.author(options).encode_to_vec().into();
         let transaction = Transaction { request_id, compares, writes, author };
-        let outcome = self.with_quorum(pin!(self.member().propose(transaction, self.deadline()))).await;
+        let deadline = Self::deadline(super::KUBERNETES_WRITE_TIMEOUT);
+        let outcome = self.with_quorum(pin!(self.member().propose(transaction, deadline))).await;
         if outcome.as_ref().is_err_and(Error::is_no_quorum) {
             self.member().metrics().record_proposal(crate::metrics::Outcome::Unconfirmed);
         }

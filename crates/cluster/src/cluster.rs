@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use squall_client::Client;
+use squall_server::flags::Recovery;
 use squall_server::ports::{self, COMMON_PORTS, Obstacle};
 
 use crate::backend::{self, Backend};
@@ -96,6 +97,22 @@ impl Cluster {
     #[must_use]
     pub fn options(&self) -> &Options {
         self.dir.options()
+    }
+
+    /// Returns how the members recover from faults.
+    #[must_use]
+    pub fn recovery(&self) -> Recovery {
+        self.dir.description.recovery
+    }
+
+    /// Sets how the members recover from faults. It applies to those that start from now on.
+    pub fn set_recovery(&mut self, recovery: Recovery) -> anyhow::Result<()> {
+        if recovery == self.recovery() {
+            return Ok(());
+        }
+        let _lock = self.dir.lock()?;
+        self.dir.description.recovery = recovery;
+        self.dir.description.write(self.dir.path())
     }
 
     /// Returns the path of the admin's kubeconfig.

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use anyhow::ensure;
 use serde::{Deserialize, Serialize};
+use squall_server::flags::Recovery;
 
 use crate::addresses::{MAX_MULTI_NODES, Network};
 use crate::files::{read_json, write_json};
@@ -22,6 +23,9 @@ pub struct Description {
     pub network: Network,
     /// The current options.
     pub options: Options,
+    /// How the members recover from faults.
+    #[serde(default, skip_serializing_if = "Recovery::is_default")]
+    pub recovery: Recovery,
     /// The number of API servers that founded the Raft group. They are numbered from 0.
     pub founders: usize,
     /// Whether the Raft group has been running. Until then, the founders may create the group. Afterwards, an API
@@ -63,6 +67,7 @@ impl Description {
             format_version: FORMAT_VERSION,
             network,
             options,
+            recovery: Recovery::default(),
             founders,
             founded: false,
             apiservers,

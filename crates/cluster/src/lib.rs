@@ -94,7 +94,7 @@ pub use process::{ProcessState, ended};
 pub use programs::{Programs, own_name, simulator_command};
 pub use ready::{wait_until_ready, wait_until_usable};
 pub use snapshots::snapshot_summary;
-pub use squall_server::flags::{Part, ProcessImages, SnapshotSummary, TimingProfile};
+pub use squall_server::flags::{Part, ProcessImages, Recovery, SnapshotSummary, TimingProfile};
 pub use usage::{ThreadTime, Usage};
 
 #[doc(hidden)]

@@ -6,5 +6,6 @@ mod commands;
 mod network;
 mod node_loss;
 mod outages;
+mod recovery;
 mod rolling_update;
 mod rollout;

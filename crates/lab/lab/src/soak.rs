@@ -176,13 +176,10 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
         apiservers,
         controller_managers: 1,
         nodes: 0,
-        links: true,
-        retry_backends: false,
-        late_services: false,
-        lean: false,
         checkers: plan.writers,
         readers: plan.readers,
         watchers: plan.watchers,
+        ..ClusterConfig::default()
     };
     Scenario {
         name: "soak".to_owned(),

@@ -15,6 +15,8 @@ pub enum Outcome {
     Finished,
     /// The update finished, but requests failed or the Service had no ready pod.
     LostRequests,
+    /// The update finished, but a deposed leader broke an invariant, as it can in Kubernetes.
+    TwoLeaders,
     /// The client has ended, and nothing in the cluster will finish the update.
     HalfDone,
     /// The run proves nothing.
@@ -41,10 +43,11 @@ pub struct Finding {
 
 impl Outcome {
     /// Every outcome, from best to worst.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::NoEffect,
         Self::Finished,
         Self::LostRequests,
+        Self::TwoLeaders,
         Self::HalfDone,
         Self::Inconclusive,
         Self::Unmet,
@@ -58,6 +61,7 @@ impl Outcome {
             Self::NoEffect => ('-', "nothing to hit"),
             Self::Finished => ('.', "finished"),
             Self::LostRequests => ('x', "lost requests"),
+            Self::TwoLeaders => ('2', "two leaders wrote"),
             Self::HalfDone => ('H', "left half done"),
             Self::Inconclusive => ('?', "inconclusive"),
             Self::Unmet => ('E', "missed an expectation"),
@@ -70,7 +74,7 @@ impl Outcome {
     pub const fn verdict(self) -> Verdict {
         match self {
             Self::NoEffect | Self::Finished => Verdict::Pass,
-            Self::LostRequests | Self::HalfDone => Verdict::Degraded,
+            Self::LostRequests | Self::TwoLeaders | Self::HalfDone => Verdict::Degraded,
             Self::Inconclusive => Verdict::Inconclusive,
             Self::Unmet | Self::Violation => Verdict::Fail,
         }
@@ -117,6 +121,8 @@ fn judge(record: &Record, usual_writes: &[Write]) -> (Outcome, String) {
         (Outcome::Inconclusive, reason(Verdict::Inconclusive).filter(|_| is_in_doubt)),
         (Outcome::HalfDone, missing_write(record, usual_writes)),
         (Outcome::Unmet, reason(Verdict::Fail)),
+        // Any other violation has made the verdict a failure or inconclusive.
+        (Outcome::TwoLeaders, verdict.referee.iter().flat_map(|it| &it.violations).next().map(ToString::to_string)),
         (Outcome::LostRequests, reason(Verdict::Degraded)),
         (Outcome::NoEffect, missed.map(|fault| fault.receipt.text.clone())),
     ];

@@ -22,6 +22,7 @@ pub fn html(map: &Map) -> String {
             span { "Select a cell to repeat it." }
         }
         div.arms { @for grid in &map.updates { (draw(map, grid)) } }
+        @for difference in &map.differences { p.meta { b { "Known difference: " } (prose(difference)) } }
     };
     document("Each fault at each step", include_str!("map.css"), &body)
 }
@@ -76,7 +77,7 @@ const fn class(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::NoEffect => "idle",
         Outcome::Finished => "finished",
-        Outcome::LostRequests => "lost",
+        Outcome::LostRequests | Outcome::TwoLeaders => "lost",
         Outcome::HalfDone => "half",
         Outcome::Inconclusive => "unknown",
         Outcome::Unmet | Outcome::Violation => "broken",

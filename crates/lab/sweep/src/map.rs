@@ -35,6 +35,9 @@ pub struct Map {
     pub size: usize,
     /// Why not all of them have run.
     pub left_out_by: BTreeSet<String>,
+    /// The known differences from Kubernetes that any cell has touched.
+    #[serde(default)]
+    pub differences: BTreeSet<String>,
     /// The shards in this result.
     #[serde(flatten)]
     pub series: Series,
@@ -127,6 +130,7 @@ impl Map {
         }
         self.series.merge(&other.series)?;
         self.left_out_by.extend(other.left_out_by);
+        self.differences.extend(other.differences);
         self.updates.iter_mut().zip(other.updates).for_each(|(own, other)| own.cells.extend(other.cells));
         Ok(())
     }
@@ -149,12 +153,15 @@ impl Map {
         });
         for (outcome, verb) in [
             (Outcome::Violation, "breaks an invariant"),
+            (Outcome::TwoLeaders, "is harmed by a deposed leader"),
             (Outcome::Unmet, "misses an expectation"),
             (Outcome::Inconclusive, "is inconclusive"),
         ] {
             summary.extend(has(outcome).then(|| self.compare(verb, |finding| finding.outcome == outcome)));
         }
-        summary.extend((!has(Outcome::Violation)).then(|| "No invariant was broken.".to_owned()));
+        summary.extend(
+            (!has(Outcome::Violation) && !has(Outcome::TwoLeaders)).then(|| "No invariant was broken.".to_owned()),
+        );
         let misses = self.cells().filter(|cell| cell.finding.missed_faults > 0).count();
         summary.extend(
             (misses > 0)

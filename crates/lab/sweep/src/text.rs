@@ -33,6 +33,9 @@ pub fn text(map: &Map) -> String {
         lines.push(format!("  {}", cell.replay));
     }
     lines.push(String::new());
+    for difference in &map.differences {
+        lines.extend(wrap(&format!("Known difference: {difference}.")).into_iter().chain([String::new()]));
+    }
     lines.extend(wrap("Repeat any cell with --cell UPDATE/FAULT@STEP. Add --backend processes to run it on real processes, or --ui to open it in a browser."));
     lines.join("\n") + "\n"
 }

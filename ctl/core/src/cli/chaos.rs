@@ -6,7 +6,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use squall_cluster::TimingProfile;
+use squall_cluster::{Recovery, TimingProfile};
 use squall_lab::help::{examples, examples_below};
 use squall_lab::runner::Backend;
 pub use squall_lab::series::Shard;
@@ -148,6 +148,9 @@ pub struct SweepArgs {
     /// Seed of the simulation and of the order of the cells [default: 1]
     #[arg(long)]
     pub seed: Option<u64>,
+    /// How the members recover from faults [default: as the scenario says, or else squall]
+    #[arg(long, value_enum)]
+    pub recovery: Option<Recovery>,
     /// Disable one safety mechanism, to verify that the sweep finds the consequences
     #[arg(long, value_name = "MUTANT")]
     pub mutant: Option<String>,
@@ -276,6 +279,9 @@ pub struct ChaosRunArgs {
     /// Let the members apply link faults themselves, as in a cluster from "cluster up"
     #[arg(long)]
     pub no_link_proxy: bool,
+    /// How the members recover from faults [default: as the scenario says, or else squall]
+    #[arg(long, value_enum)]
+    pub recovery: Option<Recovery>,
     #[command(flatten)]
     pub outputs: ReportArgs,
     /// Disable one safety mechanism, to verify that the checks then fail

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use squall_cluster::{Part, ProcessImages, TimingProfile};
+use squall_cluster::{Part, ProcessImages, Recovery, TimingProfile};
 use squall_lab::help::{examples, examples_below};
 
 use super::lab::StatusOutput;
@@ -135,6 +135,9 @@ pub struct TopologyArgs {
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,
+    /// How the members recover from faults [default: squall]
+    #[arg(long, value_enum)]
+    pub recovery: Option<Recovery>,
     /// Route all connections through a link proxy, as scenarios do
     ///
     /// Network faults also work without it. With it, the peer `client` means only the programs that use the kubeconfig

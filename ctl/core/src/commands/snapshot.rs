@@ -95,7 +95,8 @@ fn status(args: &SummaryArgs) -> Result<(), Failure> {
 }
 
 fn restore(args: &RestoreArgs) -> Result<(), Failure> {
-    let (_, summary) = Cluster::restore(&args.dir, options_from_topology(&args.topology)?, &args.file)?;
+    let (mut cluster, summary) = Cluster::restore(&args.dir, options_from_topology(&args.topology)?, &args.file)?;
+    cluster.set_recovery(args.topology.recovery.unwrap_or_default())?;
     let dir = args.dir.display();
     line(&format!("created a cluster in {dir} with {} objects at revision {}", summary.objects, summary.revision));
     line("it continues at a much higher revision, so that watches of the old cluster expire");

@@ -30,8 +30,8 @@ async fn node_is_not_ready_during_a_fault_and_the_report_names_the_differences()
         ("hang: node-0", "False", "[]"),
         ("pause: runtime-0", "False", "containers stopped with their runtime"),
         ("kill: runtime-0", "False", "containers stopped with their runtime"),
-        ("kill: kubelet-0", "Unknown", "kube-proxy keeps running"),
-        ("cut: {from: kubelets, to: apiservers}", "Unknown", "Kubernetes marks them as not ready"),
+        ("kill: kubelet-0", "Unknown", "while their kubelet restarted"),
+        ("cut: {from: kubelets, to: apiservers}", "Unknown", "a silent node reconnected at once"),
     ] {
         let [broken, healed] = [ready, "True"].map(await_node);
         let record = simulate(&format!("{{fault: {{{fault}}}, name: f}}, {broken}, {{heal: f}}, {healed}")).await;

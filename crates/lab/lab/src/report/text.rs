@@ -71,7 +71,9 @@ fn arm_lines(record: &Record, arm: &ArmRecord) -> Vec<String> {
         });
         lines.push(row(&format!("{version} ready"), &cells));
     }
-    lines.push(row("clients", &columns(record.duration, |time| client_cell(record, arm, time))));
+    if arm.load.is_some() {
+        lines.push(row("clients", &columns(record.duration, |time| client_cell(record, arm, time))));
+    }
     lines.push(row("faults", &columns(record.duration, |time| fault_cell(record, arm, time))));
     lines.push(row("", &axis(record.duration)));
     for expected in &arm.expected {

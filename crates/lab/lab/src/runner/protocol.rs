@@ -180,6 +180,7 @@ mod tests {
             faults: &[],
             faults_may_miss: false,
             is_settled: true,
+            is_fenced: true,
             agreed: Ok((7, u64::MAX)),
             checked: Ok(CheckerResults { acknowledged: 1, ..CheckerResults::default() }),
             recorded: Ok(squall_referee::verdict::Review::of(1..=7, history())),

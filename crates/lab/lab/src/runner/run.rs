@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use squall_checkers::agreement::{self, Comparison};
 use squall_checkers::{Checkers, Recorder, StateReader};
 use squall_client::{Client, WAIT_TIMEOUT, wait_for};
-use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, TimingProfile, wait_until_ready};
+use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, Recovery, TimingProfile, wait_until_ready};
 use squall_platform::time::Instant;
 use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Problem};
 use squall_referee::history::{History, Subject, World};
@@ -96,6 +96,7 @@ impl StartedRun {
             faults: &faults,
             faults_may_miss: scenario.faults_may_miss,
             is_settled: true,
+            is_fenced: scenario.cluster.recovery == Recovery::Squall,
             agreed: observed.agreed,
             checked: observed.checked,
             recorded: observed.recorded.map(|(revisions, history)| Review::of(revisions, history)),
@@ -108,7 +109,7 @@ impl StartedRun {
             timelines: BTreeMap::new(),
             journal: None,
             writes: std::mem::take(&mut runner.writes.lock()),
-            differences: differences::touched(&history, &faults),
+            differences: differences::touched(&history, &faults, scenario.cluster.recovery),
             application: runner.application.get().cloned(),
             scenario: scenario.name.clone(),
             title: scenario.title.clone(),
@@ -243,6 +244,7 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         ..Options::default()
     };
     let mut cluster = Cluster::create(&run_options.dir.join(CLUSTER_DIRECTORY), options, Lifetime::Attached)?;
+    cluster.set_recovery(config.recovery)?;
     cluster.start_all()?;
     let client = cluster.client()?;
     let started = Instant::now();

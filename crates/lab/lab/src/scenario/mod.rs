@@ -47,6 +47,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use squall_checkers::clients::ReadClients;
+use squall_cluster::Recovery;
 use squall_referee::evidence::Floor;
 
 use crate::faults::Fault;
@@ -125,6 +126,10 @@ pub struct ClusterConfig {
     /// Whether nodes apply endpoint changes late, as kube-proxy may. The delay is up to one second, scaled by the
     /// timing profile.
     pub late_services: bool,
+    /// How the members recover from faults: `squall`, or as in `kubernetes`.
+    #[serde(skip_serializing_if = "Recovery::is_default")]
+    #[schemars(schema_with = "recovery_schema")]
+    pub recovery: Recovery,
     /// Whether a simulation leaves out work that no pod and no request depends on, such as Events of the type `Normal`.
     /// The requests of an arm without expectations then end with its last step.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
@@ -137,6 +142,10 @@ pub struct ClusterConfig {
     pub watchers: usize,
 }
 
+fn recovery_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+    schemars::json_schema!({"enum": [Recovery::Squall, Recovery::Kubernetes]})
+}
+
 impl Default for ClusterConfig {
     fn default() -> Self {
         Self {
@@ -146,6 +155,7 @@ impl Default for ClusterConfig {
             links: true,
             retry_backends: false,
             late_services: false,
+            recovery: Recovery::Squall,
             lean: false,
             checkers: 0,
             readers: 2,

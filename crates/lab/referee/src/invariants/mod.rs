@@ -11,7 +11,7 @@ mod availability;
 pub mod daemon_nodes;
 mod daemon_surge;
 mod daemon_unavailable;
-mod deposed;
+pub mod deposed;
 mod identity;
 pub mod limits;
 pub mod min_ready;

@@ -9,6 +9,7 @@
 //! - `service_port` finds the pods that requests cannot reach after a change to the ports of their Service.
 //! - `floor` checks the minimum number of ready pods of an arm.
 //! - `unfinished` finds the rollouts that had not finished at the end. `final_state` judges a cluster that has no scenario.
+//! - `two_leaders` finds the violations that a cluster without fencing shares with Kubernetes.
 //! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
 mod attribution;
@@ -26,8 +27,10 @@ mod pod_exits;
 mod pod_lifetimes;
 mod request_cause;
 mod service_port;
+mod two_leaders;
 mod unfinished;
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -145,6 +148,8 @@ pub struct Evidence<'a> {
     pub faults_may_miss: bool,
     /// Whether the cluster has had the time to clean up. Otherwise, what is wrong with its final state proves nothing.
     pub is_settled: bool,
+    /// Whether the store rejects the writes of a deposed leader. Kubernetes does not.
+    pub is_fenced: bool,
     /// The `(revision, state hash)` that all apiservers share at the end.
     pub agreed: Result<(u64, u64), Problem>,
     /// The results of the store consistency checks.
@@ -188,7 +193,7 @@ impl Review {
 /// Computes the verdict. Also returns the history, for use in reports.
 #[must_use]
 pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
-    let (judgement, dips, end, history) = match evidence.recorded {
+    let (mut judgement, dips, end, history) = match evidence.recorded {
         Ok(Review { judgement, dips, end, history }) => (Ok(judgement), dips, end, history),
         Err(error) => (Err(error), DipFinder::default(), World::default(), History::default()),
     };
@@ -204,8 +209,15 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
     for violation in checked.iter().flat_map(|checked| &checked.violations) {
         reasons.add(Outcome::Fail, violation.clone());
     }
+    let by_deposed_leader = match &mut judgement {
+        Ok(judgement) if !evidence.is_fenced => two_leaders::take_deposed_writes(&mut judgement.violations),
+        Ok(_) | Err(_) => BTreeSet::new(),
+    };
     match &judgement {
         Ok(judgement) => judgement.violations.iter().for_each(|violation| {
+            if by_deposed_leader.contains(&violation.revision) {
+                return reasons.add(Outcome::Degraded, two_leaders::describe(violation, evidence.faults));
+            }
             let leader = describe_leader(evidence.lanes, violation.at);
             let mut rules = invariants::ALL.iter().map(|invariant| &invariant.rule);
             let is_final =
@@ -413,6 +425,7 @@ mod tests {
         let [from, to, ran, available] = [0, 3, 1, 6].map(Duration::from_secs);
         let (verdict, _) = compute_verdict(Evidence {
             is_settled: true,
+            is_fenced: true,
             arms: &mut [run.arm],
             faults: &[fault(run.took_effect)],
             faults_may_miss: false,

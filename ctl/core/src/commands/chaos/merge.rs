@@ -15,7 +15,7 @@ const MISSING: &str = "(missing)";
 
 enum Merged {
     Runs(Vec<Summary>),
-    Sweep(Map),
+    Sweep(Box<Map>),
 }
 
 /// Writes the merged report. The exit code is that of the worst run.
@@ -78,7 +78,7 @@ fn read(args: &MergeArgs) -> Result<Merged, Failure> {
     match (sweep, runs.is_empty()) {
         (None, true) => Err(Failure::error("the files contain no runs")),
         (None, false) => Ok(Merged::Runs(runs)),
-        (Some(map), true) => Ok(Merged::Sweep(map)),
+        (Some(map), true) => Ok(Merged::Sweep(Box::new(map))),
         (Some(_), false) => Err(Failure::error("the results of a sweep cannot be merged with those of other runs")),
     }
 }

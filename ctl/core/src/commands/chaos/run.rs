@@ -43,7 +43,8 @@ pub async fn run(args: ChaosRunArgs) -> Result<(), Failure> {
         args.faults.as_deref().map(FaultNumber::indexes),
         args.mutant,
         args.timing.as_str(),
-        args.no_link_proxy
+        args.no_link_proxy,
+        args.recovery
     ]);
     let inputs = Vec::from_iter(scenarios.iter().map(|it| it.name_or_path.clone()).chain([settings.to_string()]));
     batch::run(jobs, args.backend, Results::new(&args.outputs, args.output).in_shard(args.shard, &inputs)).await
@@ -58,12 +59,13 @@ fn select(args: &ChaosRunArgs) -> Result<Vec<Selected>, Failure> {
     let mut selected = Vec::new();
     for name_or_path in names {
         let scenario = select_arm(find(&name_or_path, Path::new("."))?, &name_or_path, args.arm.as_deref())?;
-        let scenario = match args.no_link_proxy {
+        let mut scenario = match args.no_link_proxy {
             true => {
                 scenario.without_link_proxy().map_err(|problem| Failure::error(format!("{name_or_path}: {problem}")))?
             }
             false => scenario,
         };
+        scenario.cluster.recovery = args.recovery.unwrap_or(scenario.cluster.recovery);
         if args.backend == Backend::Simulation
             && let Some(reason) = scenario.needs_processes()
         {
@@ -99,6 +101,9 @@ fn job(selected: &Selected, seed: u64, args: &ChaosRunArgs) -> Job {
     let mut words = vec!["run".to_owned(), name_or_path.clone(), "--seed".to_owned(), seed.to_string()];
     if let Some(arm) = &args.arm {
         words.extend(["--arm".to_owned(), arm.clone()]);
+    }
+    if let Some(recovery) = args.recovery {
+        words.extend(["--recovery".to_owned(), recovery.as_str().to_owned()]);
     }
     if args.timing != TimingProfile::Fast {
         words.extend(["--timing".to_owned(), args.timing.as_str().to_owned()]);

@@ -76,15 +76,17 @@ async fn fill(map: &mut Map, sweeper: &Sweeper, args: &SweepArgs, start: Instant
     let limit = args.time_limit.unwrap_or(Duration::MAX);
     let runs = stream::iter(cells.take_while(|_| start.elapsed() < limit)).map(|(update, strikes)| async move {
         let run = sweeper.run_cell(update, &strikes).await;
-        (update, strikes, run.map_or_else(|error| Finding::of_error(&error), |run| run.finding))
+        let failed = |error| (Finding::of_error(&error), Vec::new());
+        (update, strikes, run.map_or_else(failed, |run| (run.finding, run.record.differences)))
     });
     let mut runs = pin!(runs.buffer_unordered(sweeper.parallelism));
     let (mut live, first_start) = (Live::new(), Instant::now());
     let (mut done, mut failed) = (0, 0);
-    while let Some((update, strikes, finding)) = runs.next().await {
+    while let Some((update, strikes, (finding, differences))) = runs.next().await {
         done += 1;
         failed += usize::from(finding.outcome.verdict() == Outcome::Fail);
         map.add(update, strikes, finding);
+        map.differences.extend(differences);
         let seconds = start.elapsed().as_secs();
         let left = first_start.elapsed().as_secs_f64() * (wanted - done) as f64 / done as f64;
         let left = left.min(limit.saturating_sub(start.elapsed()).as_secs_f64());

@@ -92,6 +92,7 @@ impl Sweeper {
             faults: sweeper.rows.iter().map(|row| row.name.clone()).collect(),
             size: 0,
             left_out_by: BTreeSet::new(),
+            differences: BTreeSet::new(),
             series: Series::new(checksum(&shlex::split(&arguments(args, namespace)).unwrap_or_default()), args.shard),
             updates: grids,
         };
@@ -156,8 +157,9 @@ fn scenario(args: &SweepArgs, namespace: Option<&str>, files: &TempDir) -> Resul
         }
     };
     let cluster = &mut scenario.cluster;
-    // A lean cluster drops the requests of a frozen client, which the store must be able to reject.
-    cluster.lean &= !args.check_store;
+    cluster.recovery = args.recovery.unwrap_or(cluster.recovery);
+    // A lean cluster drops the requests of a frozen client, which the store must be able to reject, or to apply.
+    cluster.lean &= !args.check_store && cluster.recovery.is_default();
     if args.check_store && cluster.checkers == 0 {
         (cluster.checkers, cluster.readers, cluster.watchers) = (1, 1, 1);
     }
@@ -175,6 +177,7 @@ fn arguments(args: &SweepArgs, namespace: Option<&str>) -> String {
         ("--namespace", namespace.map(str::to_owned)),
         ("--for", args.duration.map(squall_api::duration::format)),
         ("--seed", args.seed.map(|seed| seed.to_string())),
+        ("--recovery", args.recovery.map(|recovery| recovery.as_str().to_owned())),
         ("--mutant", args.mutant.clone()),
     ];
     let files = args.filename.iter().map(|path| ("-f", Some(path.display().to_string())));

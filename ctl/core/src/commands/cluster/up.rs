@@ -178,7 +178,10 @@ fn find_or_create(args: &UpArgs, dir: &Path) -> Result<Cluster, Failure> {
     let cluster = if found {
         Cluster::open(dir, lifetime)?
     } else {
-        Cluster::create(dir, RealImages::enable(&args.real_images, dir, expected.clone())?, lifetime)?
+        let mut cluster =
+            Cluster::create(dir, RealImages::enable(&args.real_images, dir, expected.clone())?, lifetime)?;
+        args.topology.recovery.map_or(Ok(()), |recovery| cluster.set_recovery(recovery))?;
+        cluster
     };
     let nodes = cluster.options().nodes;
     let hint = match args.topology.nodes.filter(|requested| *requested != nodes) {
@@ -190,7 +193,11 @@ fn find_or_create(args: &UpArgs, dir: &Path) -> Result<Cluster, Failure> {
     let has_patterns =
         args.real_images.is_empty() || real.as_ref().is_some_and(|real| real.patterns() == args.real_images);
     let images = real.map_or_else(|| cluster.options().images.clone(), |real| real.include);
-    if !has_patterns || !matches_flags(&Options { images, ..cluster.options().clone() }, &args.topology, &expected) {
+    let has_recovery = args.topology.recovery.is_none_or(|recovery| recovery == cluster.recovery());
+    if !has_patterns
+        || !has_recovery
+        || !matches_flags(&Options { images, ..cluster.options().clone() }, &args.topology, &expected)
+    {
         return Err(Failure::error(format!(
             "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", \
              or use another directory with --dir{hint}",
