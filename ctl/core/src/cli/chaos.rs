@@ -148,8 +148,8 @@ pub struct SweepArgs {
     /// Seed of the simulation and of the order of the cells [default: 1]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// How the members recover from faults [default: as the scenario says, or else squall]
-    #[arg(long, value_enum)]
+    /// With "kubernetes", recover from faults as Kubernetes does, whatever the scenario says
+    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
     pub recovery: Option<Recovery>,
     /// Disable one safety mechanism, to verify that the sweep finds the consequences
     #[arg(long, value_name = "MUTANT")]
@@ -279,8 +279,8 @@ pub struct ChaosRunArgs {
     /// Let the members apply link faults themselves, as in a cluster from "cluster up"
     #[arg(long)]
     pub no_link_proxy: bool,
-    /// How the members recover from faults [default: as the scenario says, or else squall]
-    #[arg(long, value_enum)]
+    /// With "kubernetes", recover from faults as Kubernetes does, whatever the scenario says
+    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
     pub recovery: Option<Recovery>,
     #[command(flatten)]
     pub outputs: ReportArgs,

@@ -135,8 +135,10 @@ pub struct TopologyArgs {
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,
-    /// How the members recover from faults [default: squall]
-    #[arg(long, value_enum)]
+    /// With "kubernetes", recover from faults as Kubernetes does
+    ///
+    /// A deposed leader can then still write, no write is repeated, requests wait for a quorum, and watches back off.
+    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
     pub recovery: Option<Recovery>,
     /// Route all connections through a link proxy, as scenarios do
     ///
