@@ -55,10 +55,15 @@ fn simulated_lying_disks_are_detected() {
 
 #[test]
 fn simulated_untrue_replies_are_detected() {
-    for mutant in ["local-refusals", "latest-replies", "local-reads", "no-conflicts"] {
+    for (mutant, finding) in [
+        ("local-refusals", "contested-"),
+        ("latest-replies", "contested-"),
+        ("no-conflicts", "contested-"),
+        // Stale reads fill the report before the contested names are judged.
+        ("local-reads", "had been seen"),
+    ] {
         let mut runs = (0..10).map(|seed| simulate(&format!("--seed {seed} --mutant {mutant}")));
-        let is_detected =
-            runs.any(|output| output.status.code() == Some(1) && text(&output.stdout).contains("contested-"));
+        let is_detected = runs.any(|output| output.status.code() == Some(1) && text(&output.stdout).contains(finding));
         assert!(is_detected, "none of 10 seeds has detected {mutant}");
     }
 }
