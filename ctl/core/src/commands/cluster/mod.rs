@@ -107,10 +107,10 @@ async fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
             format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", dir.display());
         return Err(Failure::error(message));
     }
-    let _ledger = end_faults(dir).await;
+    let ledger = lock_faults(dir).await;
     let dir_removed = match open(dir) {
         Ok(cluster) if args.delete => Some(cluster.delete()?),
-        Ok(mut cluster) => cluster.down().map(|()| None)?,
+        Ok(mut cluster) => stop(&mut cluster, ledger).map(|()| None)?,
         // The processes are found by their working directory, even if that is damaged or gone.
         Err(failure) => {
             let stopped = stop_all_in(dir)?;
@@ -137,12 +137,19 @@ async fn down(args: &DownArgs, selected: &LocalCluster) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Ends the faults of a cluster that is about to stop. While the result lives, no timer can start a member.
-async fn end_faults(dir: &Path) -> Option<Ledger> {
-    let mut ledger = Ledger::lock(Some(dir).filter(|dir| Cluster::exists(dir))?).await.map_err(warn).ok()?;
-    ledger.end_all();
-    ledger.check_saved().unwrap_or_else(warn);
-    Some(ledger)
+/// Locks the faults of a cluster that is about to stop. While the result lives, no timer can start a member.
+async fn lock_faults(dir: &Path) -> Option<Ledger> {
+    Ledger::lock(Some(dir).filter(|dir| Cluster::exists(dir))?).await.map_err(warn).ok()
+}
+
+/// Stops a cluster, and only then ends its faults. If this command is killed before that, their timers still heal them.
+fn stop(cluster: &mut Cluster, ledger: Option<Ledger>) -> anyhow::Result<()> {
+    cluster.down()?;
+    if let Some(mut ledger) = ledger {
+        ledger.end_all();
+        ledger.check_saved().unwrap_or_else(warn);
+    }
+    Ok(())
 }
 
 /// Compares the apiservers at the current revision.

@@ -106,11 +106,11 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
         _ = ended(pid) => {}
         _ = interruption.wait() => {}
     }
-    let _ledger = super::end_faults(cluster.dir()).await;
+    let ledger = super::lock_faults(cluster.dir()).await;
     if is_new {
         cluster.delete()?;
     } else {
-        cluster.down()?;
+        super::stop(&mut cluster, ledger)?;
     }
     Ok(())
 }

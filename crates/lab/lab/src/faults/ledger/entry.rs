@@ -141,7 +141,10 @@ impl Observed<'_> {
     /// Returns the members that still carry a fault, or `None` if the fault is over.
     pub fn remaining(&self, entry: &Entry, is_supervised: bool) -> Option<Vec<MemberName>> {
         if self.is_stopped() {
-            return (entry.mechanism == Mechanism::Images && !entry.is_armed()).then(Vec::new);
+            // A link fault is in a file, which stays if the command that stopped the cluster was killed.
+            let is_stored =
+                entry.mechanism == Mechanism::Images || self.parts_of(entry).any(|part| part.state.is_none());
+            return (is_stored && !entry.is_armed()).then(Vec::new);
         }
         let may_carry = |member: &MemberName| {
             self.parts_of(entry).any(|part| part.member == *member)
@@ -200,6 +203,7 @@ mod tests {
             ("everything was killed", &[(Signal, both)], all_stopped, Some(both)),
             ("the cluster was stopped", &[(Signal, one)], all_stopped, None),
             ("images outlast the cluster", &[(Images, "")], all_stopped, Some("")),
+            ("stopping was interrupted", &[(Members, "")], &format!("{all_stopped} links-0=f1/0"), Some("")),
             ("a member reports it", &[(Members, one)], "apiserver-0=f1", Some(one)),
             ("a link has it", &[(Members, "")], "links-0=f1/3", Some("")),
             ("a link has another fault", &[(Members, "")], "links-0=f2/0", None),

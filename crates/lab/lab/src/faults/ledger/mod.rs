@@ -135,7 +135,7 @@ impl Ledger {
         listing::list(&Observed { open: &self.log.open(), ..observed })
     }
 
-    /// Ends the faults of a cluster that is about to stop.
+    /// Ends the faults of a cluster that has been stopped.
     pub fn end_all(&mut self) {
         for entry in self.log.open().iter().filter(|entry| entry.mechanism != Mechanism::Images || entry.is_armed()) {
             self.end(entry.id);
