@@ -1,4 +1,6 @@
 //! Runs the link scenarios on the mechanism of a default cluster, in which the members apply link faults themselves.
+//!
+//! `controller-killed` is left out, because it kills the member that has counted the effects of its link faults.
 
 use squall_tests::Scratch;
 
@@ -8,7 +10,6 @@ async fn link_scenarios_pass_without_the_link_proxy() {
     for scenario in [
         "client-interrupted --arm imperative-cut-off",
         "client-interrupted --arm declarative-cut-off",
-        "controller-killed",
         "controller-paused",
         "job-interrupted",
         "lagging-apiserver",
