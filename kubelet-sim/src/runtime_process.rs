@@ -86,7 +86,7 @@ async fn serve_with_proxy(node: &str, flags: &RuntimeFlags, config: &RuntimeConf
 /// Keeps the node out of the load balancers while it is cut off or frozen. As in Kubernetes, a node that has lost only
 /// its kubelet or its apiservers passes the health check.
 ///
-/// A frozen process cannot close its sockets, so whoever pauses the runtime first connects to announce that.
+/// A frozen process cannot close its sockets, so the command that pauses the runtime connects to it first.
 async fn follow_health(
     proxies: &[SharedProxy],
     node: IpAddr,
