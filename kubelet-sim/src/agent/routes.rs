@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use squall_api::core::v1::{Node, Pod, Service, ServicePort};
-use squall_api::discovery::v1::{Endpoint, EndpointSlice};
+use squall_api::discovery::v1::EndpointSlice;
 use squall_api::event_record::ObjectId;
 use squall_api::kinds::is_pod_active;
 use squall_client::Cache;
+use squall_endpoints::SERVICE_NAME_LABEL;
+use squall_endpoints::backends::{self, Backend};
 use squall_proto::squall::cri::v1 as cri;
 
 use super::addresses::PodRange;
 use super::hints::{self, HintedBackends};
-
-const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
 /// A Service port or host port and the pods that it routes to.
 #[derive(Clone)]
@@ -100,7 +100,7 @@ pub fn service_routes(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], 
 pub fn slices_by_service(slices: &[Arc<EndpointSlice>]) -> HashMap<(&str, &str), Vec<&Arc<EndpointSlice>>> {
     let mut by_service: HashMap<_, Vec<_>> = HashMap::new();
     for slice in slices {
-        let name = slice.metadata.labels.get(SERVICE_NAME).map_or("", String::as_str);
+        let name = slice.metadata.labels.get(SERVICE_NAME_LABEL).map_or("", String::as_str);
         by_service.entry((slice.metadata.namespace.as_str(), name)).or_default().push(slice);
     }
     by_service
@@ -120,8 +120,9 @@ fn entries(
 ) -> Vec<cri::ServicePort> {
     let spec = &service.spec;
     let entry = |frontends, backends| cri::ServicePort { frontends, backends, ..cri::ServicePort::default() };
-    let all_backends = backends(slices, &port.name, None);
-    let backends_on = |node: &ServedNode| backends(slices, &port.name, Some(&node.name));
+    let listed = backends::listed(slices.iter().map(|slice| &***slice), &port.name);
+    let all_backends = addresses_in_use(&listed, None);
+    let backends_on = |node: &ServedNode| addresses_in_use(&listed, Some(&node.name));
     let local_backends = || -> Vec<_> { nodes.iter().flat_map(backends_on).collect() };
     let cluster = endpoint(&spec.cluster_ip, port.port);
     let external = service.status.load_balancer.ingress.iter().map(|ingress| endpoint(&ingress.ip, port.port));
@@ -147,7 +148,7 @@ fn entries(
     } else {
         shared.extend(external);
     }
-    let mut groups = group_by_hints(slices, &port.name, nodes, &all_backends);
+    let mut groups = group_by_hints(&listed, nodes, &all_backends);
     let node_ports = |group: &NodeGroup<'_>| -> Vec<_> {
         group.nodes.iter().filter(|_| !is_external_local).filter_map(|node| node_port(node)).collect()
     };
@@ -175,15 +176,9 @@ struct NodeGroup<'a> {
 }
 
 /// Groups nodes by the backends that they prefer.
-fn group_by_hints<'a>(
-    slices: &'a [&'a Arc<EndpointSlice>],
-    port_name: &'a str,
-    nodes: &'a [ServedNode],
-    all: &[cri::Endpoint],
-) -> Vec<NodeGroup<'a>> {
-    let ready = endpoints(slices, port_name).filter(|(one, _)| is_ready(one));
-    let ready =
-        ready.flat_map(|(one, port)| one.addresses.iter().map(move |at| (one.hints.as_ref(), endpoint(at, port))));
+fn group_by_hints<'a>(listed: &[Backend<'a>], nodes: &'a [ServedNode], all: &[cri::Endpoint]) -> Vec<NodeGroup<'a>> {
+    let ready = listed.iter().copied().filter(Backend::is_ready);
+    let ready = ready.flat_map(|one| addresses(one).map(move |address| (one.endpoint.hints.as_ref(), address)));
     let Some(hinted) = HintedBackends::new(ready) else {
         return vec![NodeGroup { nodes: nodes.iter().collect(), backends: all.to_vec() }];
     };
@@ -198,43 +193,17 @@ fn group_by_hints<'a>(
     groups.collect()
 }
 
-/// Returns the ready endpoints on `node`, or on all nodes. If none is ready, falls back to the endpoints that are
-/// terminating but still serving (Kubernetes: `CategorizeEndpoints`).
-fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>) -> Vec<cri::Endpoint> {
-    let collect = |predicate: fn(&Endpoint) -> bool| -> Vec<_> {
-        endpoints(slices, port_name)
-            .filter(|(one, _)| (node.is_none() || one.node_name.as_deref() == node) && predicate(one))
-            .flat_map(|(one, port)| one.addresses.iter().map(move |address| endpoint(address, port)))
-            .collect()
-    };
-    let ready = collect(is_ready);
-    if ready.is_empty() {
-        return collect(|endpoint| {
-            endpoint.conditions.serving.unwrap_or(true) && endpoint.conditions.terminating.unwrap_or(false)
-        });
-    }
-    ready
+fn addresses_in_use(listed: &[Backend<'_>], local_to: Option<&str>) -> Vec<cri::Endpoint> {
+    backends::in_use(listed, local_to).into_iter().flat_map(addresses).collect()
 }
 
-fn is_ready(endpoint: &Endpoint) -> bool {
-    endpoint.conditions.ready.unwrap_or(true)
-}
-
-/// Returns the endpoints that have a port, each with the port's number. Like kube-proxy, matches ports by name only.
-fn endpoints<'a>(
-    slices: &'a [&'a Arc<EndpointSlice>],
-    port_name: &'a str,
-) -> impl Iterator<Item = (&'a Endpoint, i32)> {
-    let of_slices = slices.iter().filter_map(move |slice| {
-        let port = slice.ports.iter().find(|port| port.name.as_deref().unwrap_or_default() == port_name)?.port?;
-        Some(slice.endpoints.iter().map(move |endpoint| (endpoint, port)))
-    });
-    of_slices.flatten()
+fn addresses(backend: Backend<'_>) -> impl Iterator<Item = cri::Endpoint> {
+    backend.endpoint.addresses.iter().map(move |address| endpoint(address, backend.port))
 }
 
 #[cfg(test)]
 mod tests {
-    use squall_api::discovery::v1::{EndpointConditions, EndpointPort};
+    use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort};
 
     use super::*;
 
@@ -292,7 +261,8 @@ mod tests {
         let http = slice("a", "http", 8080);
         let admin = slice("b", "admin", 9090);
         let found = |name| -> Vec<(String, u32)> {
-            backends(&[&http, &admin], name, None).into_iter().map(|backend| (backend.address, backend.port)).collect()
+            let in_use = addresses_in_use(&backends::listed([&*http, &*admin], name), None);
+            in_use.into_iter().map(|backend| (backend.address, backend.port)).collect()
         };
         assert_eq!(found("http"), [("a".to_owned(), 8080)]);
         assert_eq!(found("admin"), [("b".to_owned(), 9090)]);
@@ -302,7 +272,7 @@ mod tests {
     #[test]
     fn terminating_endpoints_are_used_only_without_ready_ones() {
         let addresses = |slice: Arc<EndpointSlice>| -> Vec<String> {
-            backends(&[&slice], "", None)
+            addresses_in_use(&backends::listed([&*slice], ""), None)
                 .into_iter()
                 .map(|backend| format!("{}:{}", backend.address, backend.port))
                 .collect()
@@ -321,7 +291,7 @@ mod tests {
         service.status.load_balancer = serde_json::from_str(r#"{"ingress": [{"ip": "127.64.1.1"}]}"#).unwrap();
         let endpoints = [("a", true, false), ("b", false, true), ("c", false, true)];
         let mut slice = (*slice(&endpoints)).clone();
-        slice.metadata.labels.insert(SERVICE_NAME.to_owned(), "s".to_owned());
+        slice.metadata.labels.insert(SERVICE_NAME_LABEL.to_owned(), "s".to_owned());
         for (endpoint, node) in slice.endpoints.iter_mut().zip(["one", "one", "two"]) {
             endpoint.node_name = Some(node.to_owned());
         }

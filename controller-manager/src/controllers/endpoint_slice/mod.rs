@@ -1,6 +1,5 @@
 //! The EndpointSlice controller, which publishes the pods behind each Service and their readiness.
 
-pub mod members;
 mod plan;
 mod topology;
 
@@ -13,10 +12,11 @@ use squall_api::core::v1::{Pod, Service};
 use squall_api::discovery::v1::EndpointSlice;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_endpoints::members;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-pub(super) const SERVICE_NAME: &str = "kubernetes.io/service-name";
+pub(super) const SERVICE_NAME: &str = squall_endpoints::SERVICE_NAME_LABEL;
 pub(super) const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 const MANAGER: &str = "endpointslice-controller.k8s.io";
 

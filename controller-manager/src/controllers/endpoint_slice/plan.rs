@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, HashMap};
 use squall_api::core::v1::Service;
 use squall_api::discovery::v1::{Endpoint, EndpointPort, EndpointSlice};
 use squall_api::{Kind, meta};
+use squall_endpoints::members::Group;
 
-use super::members::Group;
 use super::{MANAGED_BY, MANAGER, SERVICE_NAME};
 use crate::runtime::Action;
 

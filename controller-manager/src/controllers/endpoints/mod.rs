@@ -10,8 +10,8 @@ use squall_api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoi
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
 use squall_api::labels::Selector;
 use squall_collections::Order;
+use squall_endpoints::members::{find_port, hostname, reference};
 
-use super::endpoint_slice::members::{find_port, hostname, reference};
 use super::endpoint_slice::{affected_services, is_managed};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 

@@ -5,7 +5,8 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use squall_api::core::v1::Pod;
-use squall_api::discovery::v1::{Endpoint, EndpointSlice};
+use squall_api::discovery::v1::EndpointSlice;
+use squall_endpoints::backends::{self, Backend};
 use squall_network_policy::{PodView, Policy, blocks_ingress};
 
 use crate::inputs::Inputs;
@@ -44,14 +45,15 @@ pub fn of(
     let peer = profile.policy_peer(peer_labels).filter(|_| !policies.is_empty());
     let mut endpoints = Endpoints::default();
     let mut terminating = BTreeSet::new();
-    let listed = slices.iter().flat_map(|slice| addresses(slice, &destination.port_name));
-    for (address, endpoint) in listed.filter(|(address, _)| network.contains(address.ip())) {
-        let conditions = &endpoint.conditions;
-        let pod = endpoint.target_ref.as_ref().and_then(|pod| inputs.pods.get(&destination.namespace, &pod.name));
+    let listed = backends::listed(slices.iter().map(AsRef::as_ref), &destination.port_name);
+    for backend in listed {
+        let Some(address) = address(backend).filter(|address| network.contains(address.ip())) else { continue };
+        let reference = backend.endpoint.target_ref.as_ref();
+        let pod = reference.and_then(|pod| inputs.pods.get(&destination.namespace, &pod.name));
         let gated = pod.as_ref().filter(|pod| is_ready_but_for_gate(pod));
-        if conditions.ready.unwrap_or(true) || gated.is_some() {
+        if backend.is_ready() || gated.is_some() {
             endpoints.wanted.insert(address);
-        } else if conditions.serving == Some(true) && conditions.terminating == Some(true) {
+        } else if backend.is_draining() {
             terminating.insert(address);
         }
         if let Some(pod) = gated.filter(|pod| !has_condition(pod, READINESS_GATE)) {
@@ -71,11 +73,8 @@ pub fn of(
     endpoints
 }
 
-fn addresses<'a>(slice: &'a EndpointSlice, port_name: &str) -> Vec<(SocketAddr, &'a Endpoint)> {
-    let port = slice.ports.iter().find(|port| port.name.as_deref().unwrap_or_default() == port_name);
-    let Some(port) = port.and_then(|port| u16::try_from(port.port?).ok()) else { return Vec::new() };
-    let address = |endpoint: &Endpoint| Some(SocketAddr::new(endpoint.addresses.first()?.parse().ok()?, port));
-    slice.endpoints.iter().filter_map(|endpoint| Some((address(endpoint)?, endpoint))).collect()
+fn address(backend: Backend<'_>) -> Option<SocketAddr> {
+    Some(SocketAddr::new(backend.endpoint.addresses.first()?.parse().ok()?, backend.port.try_into().ok()?))
 }
 
 /// A load balancer registers a pod with a gate as soon as its containers are ready.

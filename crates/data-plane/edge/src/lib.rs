@@ -6,7 +6,8 @@
 //! - A [`Profile`] says how one kind of edge learns of endpoints, keeps connections and retries. [`Settings`] select a
 //!   profile and override its values, and [`detect()`] derives settings from manifests.
 //! - [`routes`] parses routes and matches requests. [`status`] says what an edge publishes in them.
-//! - `table` combines the routes of a cluster, and `targets` tracks which pods an edge uses over time.
+//! - [`rule_table`] combines the routes of a cluster, and `table` resolves their backends to Services.
+//! - `targets` tracks which pods an edge uses over time.
 //!
 //! [`Edge`] is the proxy that follows a cluster and forwards requests. It does not terminate TLS.
 
@@ -21,11 +22,13 @@ pub mod headers;
 mod inputs;
 mod json;
 mod kinds;
+mod nginx_servers;
 mod pod_network;
 mod profile;
 mod proxy;
 mod router;
 pub mod routes;
+pub mod rule_table;
 mod settings;
 pub mod status;
 mod table;

@@ -147,7 +147,7 @@ impl Router {
     fn slices_by_service(&self) -> BTreeMap<Key, Vec<Arc<EndpointSlice>>> {
         let mut by_service: BTreeMap<Key, Vec<_>> = BTreeMap::new();
         for slice in self.inputs.slices.all() {
-            if let Some(service) = slice.metadata.labels.get("kubernetes.io/service-name") {
+            if let Some(service) = slice.metadata.labels.get(squall_endpoints::SERVICE_NAME_LABEL) {
                 by_service.entry((slice.metadata.namespace.clone(), service.clone())).or_default().push(slice);
             }
         }

@@ -1,6 +1,5 @@
-//! Combines the routes of a cluster into one table, which gives the destination of each request.
+//! Resolves the backends in a [`RuleTable`] to ports of Services, and so gives the destination of each request.
 
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -11,7 +10,8 @@ use squall_collections::Order;
 use crate::detect::detect;
 use crate::json::{self, list, text};
 use crate::profile::{Layer, Profile, ProfileName};
-use crate::routes::{self, Backend, BackendPort, MAX_RULES, MAX_STRING, Request, RouteKind, Rule};
+use crate::routes::{Backend, Request, Rule};
+use crate::rule_table::{self, Entry, RuleTable};
 use crate::settings::Settings;
 
 /// What the owner of an edge decides, as opposed to the cluster's objects.
@@ -34,10 +34,10 @@ pub struct Destination {
 }
 
 /// A rule whose backends are resolved.
-#[derive(Debug)]
-pub struct Route {
-    pub rule: Rule,
-    shares: Vec<Share>,
+#[derive(Debug, Clone, Copy)]
+pub struct Route<'a> {
+    pub rule: &'a Rule,
+    shares: &'a [Share],
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -49,8 +49,9 @@ struct Share {
 
 #[derive(Debug, Default)]
 pub struct Table {
-    /// In order of precedence.
-    routes: Vec<Route>,
+    rules: RuleTable,
+    /// The shares of each entry of `rules`.
+    shares: Vec<Vec<Share>>,
     pub destinations: Vec<Destination>,
     /// The index of the destination for requests that match no route, and for connections.
     pub fallback: Option<usize>,
@@ -70,15 +71,10 @@ struct Builder<'a> {
 
 impl Table {
     pub fn build(objects: &[Value], services: ServiceLookup<'_>, overrides: &Overrides) -> Self {
-        let (mut route_objects, related): (Vec<&Value>, Vec<&Value>) =
-            objects.iter().partition(|object| ["Ingress", "HTTPRoute", "GRPCRoute"].contains(&json::kind(object)));
-        // Of two equally specific rules, the older wins.
-        route_objects.order_by_key(|route| {
-            (text(route, "/metadata/creationTimestamp"), json::namespace(route), json::name(route))
-        });
+        let related = objects.iter().filter(|object| !rule_table::is_route(object)).collect();
         let mut builder = Builder { overrides, services, related, indexes: BTreeMap::new() };
-        let mut routes = with_canaries(route_objects.into_iter().flat_map(|route| builder.routes(route)).collect());
-        routes.order_by_key(|route| Reverse(route.rule.precedence()));
+        let rules = RuleTable::new(objects);
+        let shares = rules.entries().iter().map(|entry| builder.shares(entry, objects)).collect();
 
         let default_backend = overrides.default_backend.as_ref();
         let routed = default_backend.and_then(|backend| {
@@ -94,19 +90,20 @@ impl Table {
         let mut destinations: Vec<(Destination, usize)> = builder.indexes.into_iter().collect();
         destinations.order_by_key(|(_, index)| *index);
         let destinations = destinations.into_iter().map(|(destination, _)| destination).collect();
-        Self { routes, destinations, fallback, is_tcp }
+        Self { rules, shares, destinations, fallback, is_tcp }
     }
 
-    pub fn find(&self, request: &Request<'_>) -> Option<&Route> {
-        self.routes.iter().find(|route| route.rule.matches(request))
+    pub fn find(&self, request: &Request<'_>) -> Option<Route<'_>> {
+        let (index, entry) = self.rules.matching(request).next()?;
+        Some(Route { rule: &entry.rule, shares: self.shares.get(index)? })
     }
 }
 
-impl Route {
+impl Route<'_> {
     /// Returns the index of a destination. Each is chosen by a share of all `random` numbers that equals its weight.
     pub fn choose(&self, random: u64) -> Option<usize> {
         let mut rest = random.checked_rem(self.total_weight())?;
-        for share in &self.shares {
+        for share in self.shares {
             match rest.checked_sub(share.weight) {
                 Some(less) => rest = less,
                 None => return share.destination,
@@ -121,40 +118,14 @@ impl Route {
 }
 
 impl Builder<'_> {
-    fn routes(&mut self, object: &Value) -> Vec<Route> {
-        let listener_hosts = self.listener_hosts(object);
-        let mut routes = Vec::new();
-        for rule in routes::parse(object, "default") {
-            let mut shares: Vec<Share> = rule.backends.iter().map(|backend| self.share(object, backend)).collect();
-            // An edge that is started for one Service may run in a cluster that lacks the other Services.
-            if self.overrides.default_backend.is_some() {
-                shares.retain(|share| share.destination.is_some());
-            }
-            if rule.host.is_empty() && rule.kind != RouteKind::Ingress && !listener_hosts.is_empty() {
-                let for_host = |host: &String| Rule { host: host.clone(), ..rule.clone() };
-                let hosts = listener_hosts.iter().filter(|host| host.len() <= MAX_STRING);
-                routes.extend(hosts.map(|host| Route { rule: for_host(host), shares: shares.clone() }));
-            } else {
-                routes.push(Route { rule, shares });
-            }
-            if routes.len() >= MAX_RULES {
-                routes.truncate(MAX_RULES);
-                break;
-            }
+    fn shares(&mut self, entry: &Entry, objects: &[Value]) -> Vec<Share> {
+        let resolved = entry.shares.iter().filter_map(|it| Some(self.share(objects.get(it.route)?, &it.backend)));
+        let mut shares: Vec<Share> = resolved.collect();
+        // An edge that is started for one Service may run in a cluster that lacks the other Services.
+        if self.overrides.default_backend.is_some() {
+            shares.retain(|share| share.destination.is_some());
         }
-        routes
-    }
-
-    /// Returns the host names of the listeners that a route attaches to. An empty name stands for every host.
-    fn listener_hosts(&self, route: &Value) -> Vec<String> {
-        const MAX_LISTENERS: usize = 64;
-        let listeners = list(route, "/spec/parentRefs").iter().flat_map(|parent| {
-            let gateway = json::parent_gateway(route, parent, &self.related).unwrap_or(&Value::Null);
-            let section = json::stated(parent, "/sectionName");
-            let listeners = list(gateway, "/spec/listeners").iter();
-            listeners.filter(move |listener| section.is_none_or(|section| section == text(listener, "/name")))
-        });
-        listeners.take(MAX_LISTENERS).map(|listener| text(listener, "/hostname").to_ascii_lowercase()).collect()
+        shares
     }
 
     fn share(&mut self, route: &Value, backend: &Backend) -> Share {
@@ -187,12 +158,12 @@ impl Builder<'_> {
         // A route needs an edge that understands HTTP, even if its class is unknown.
         let assumed = route.map(|_| Settings::of(ProfileName::IngressNginx));
         let profile = stated.clone().or(detected.or(assumed).unwrap_or_default()).resolve();
-        let port = find_port(&service_json, &backend.port, profile.name)?;
+        let port = backend.port.find(&service, profile.name)?;
         Some(Destination {
             namespace: backend.namespace.clone(),
             service: backend.service.clone(),
-            port_name: text(port, "/name").to_owned(),
-            is_http2: matches!(text(port, "/appProtocol"), "kubernetes.io/h2c" | "h2c" | "http2" | "grpc"),
+            port_name: port.name.clone(),
+            is_http2: matches!(port.app_protocol.as_deref(), Some("kubernetes.io/h2c" | "h2c" | "http2" | "grpc")),
             profile,
         })
     }
@@ -203,46 +174,13 @@ impl Builder<'_> {
     }
 }
 
-/// Returns the TCP port of a Service that a backend refers to. ingress-nginx also accepts the port's `targetPort`.
-fn find_port<'a>(service: &'a Value, wanted: &BackendPort, profile: ProfileName) -> Option<&'a Value> {
-    let find = |number_field: &str, name_field: &str| {
-        let mut ports =
-            list(service, "/spec/ports").iter().filter(|port| ["", "TCP"].contains(&text(port, "/protocol")));
-        ports.find(|port| match wanted {
-            BackendPort::Number(number) => json::number(port, number_field) == Some(*number),
-            BackendPort::Name(name) => text(port, name_field) == name,
-            BackendPort::Unset => true,
-        })
-    };
-    find("/port", "/name")
-        .or_else(|| find("/targetPort", "/targetPort").filter(|_| profile == ProfileName::IngressNginx))
-}
-
-/// Gives each canary its share of the main route with the same host and path. A canary remains a route of its own only
-/// for the requests that its header selects.
-fn with_canaries(routes: Vec<Route>) -> Vec<Route> {
-    let (canaries, mut routes): (Vec<Route>, Vec<Route>) =
-        routes.into_iter().partition(|route| route.rule.canary.is_some());
-    let key = |route: &Route| (route.rule.host.clone(), route.rule.path.source().to_owned());
-    let mut by_key: BTreeMap<_, &Route> = canaries.iter().map(|canary| (key(canary), canary)).collect();
-    for main in routes.iter_mut().filter(|route| route.rule.kind == RouteKind::Ingress) {
-        if let Some(canary) = by_key.remove(&key(main))
-            && let (Some(split), Some(share), [own]) = (canary.rule.canary, canary.shares.first(), &mut *main.shares)
-        {
-            own.weight = split.total.saturating_sub(split.weight).into();
-            main.shares.push(Share { weight: split.weight.into(), ..*share });
-        }
-    }
-    routes.extend(canaries.into_iter().filter(|canary| !canary.rule.headers.is_empty()));
-    routes
-}
-
 #[cfg(test)]
 mod tests {
     use hyper::HeaderMap;
     use serde_json::json;
 
     use super::*;
+    use crate::routes::{self, BackendPort, MAX_RULES};
 
     fn table(objects: &[Value], overrides: &Overrides) -> Table {
         let service = |_: &str, name: &str| {
@@ -293,6 +231,31 @@ mod tests {
     }
 
     #[test]
+    fn each_host_of_ingress_nginx_is_its_own_server() {
+        let mut objects = [
+            ingress("*.example", "/", "Prefix", "wildcard"),
+            ingress("a.example", "/cart", "Prefix", "cart"),
+            ingress("b.example", "/help", "Prefix", "help"),
+            ingress("b.example", "/v[12]", "ImplementationSpecific", "api"),
+        ];
+        objects.iter_mut().for_each(|object| object["spec"]["ingressClassName"] = json!("nginx"));
+        objects[1]["metadata"]["annotations"]["nginx.ingress.kubernetes.io/server-alias"] = json!("a.test, b.example");
+        objects[2]["metadata"]["annotations"]["nginx.ingress.kubernetes.io/use-regex"] = json!("true");
+        objects[2]["spec"]["defaultBackend"] = json!({"service": {"name": "default"}});
+        let table = table(&objects, &Overrides::default());
+        for (request, expected) in [
+            ("GET c.example /other", "wildcard"),
+            ("GET a.example /other", ""),
+            ("GET a.test /cart", "cart"),
+            ("GET b.example /v2", "api"),
+            ("GET b.example /cart", "default"),
+            ("GET unknown.test /", ""),
+        ] {
+            assert_eq!(service(&table, request, 0), expected, "{request}");
+        }
+    }
+
+    #[test]
     fn http_route_precedence_is_path_method_header_query() {
         let rule = |matcher: Value, name: &str| json!({"matches": [matcher], "backendRefs": [{"name": name}]});
         let rules = [
@@ -323,7 +286,7 @@ mod tests {
         let listeners = vec![json!({"hostname": "a"}); 64];
         let gateway = json!({"kind": "Gateway", "metadata": {"name": "g"}, "spec": {"listeners": listeners}});
         let route = json!({"kind": "HTTPRoute", "spec": {"parentRefs": [{"name": "g"}], "rules": vec![json!({}); 65]}});
-        assert_eq!(table(&[gateway, route], &Overrides::default()).routes.len(), MAX_RULES);
+        assert_eq!(table(&[gateway, route], &Overrides::default()).rules.entries().len(), MAX_RULES);
     }
 
     #[test]
@@ -341,8 +304,8 @@ mod tests {
 
     #[test]
     fn only_ingress_nginx_accepts_a_target_port() {
-        let service = json!({"spec": {"ports": [{"port": 80, "targetPort": 8080}]}});
-        let is_found = |profile| find_port(&service, &BackendPort::Number(8080), profile).is_some();
+        let service = serde_json::from_value(json!({"spec": {"ports": [{"port": 80, "targetPort": 8080}]}})).unwrap();
+        let is_found = |profile| BackendPort::Number(8080).find(&service, profile).is_some();
         assert!(is_found(ProfileName::IngressNginx) && !is_found(ProfileName::Envoy));
     }
 

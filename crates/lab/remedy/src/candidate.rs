@@ -133,7 +133,7 @@ impl Candidate {
             steps: vec![remedy.summary.clone()],
             commands: remedy.actions.iter().map(Command::of).collect(),
             cleanup: remedy.cleanup.iter().map(|it| (it.when.to_owned(), Command::of(&it.action))).collect(),
-            targets: changes.filter_map(target).cloned().collect(),
+            targets: changes.filter_map(Action::target).cloned().collect(),
             trade_offs: remedy.trade_off.iter().cloned().collect(),
             is_rollback: remedy.is_rollback()
                 || remedy.actions.iter().flat_map(Action::arguments).any(|word| word == "--rollback"),
@@ -141,7 +141,7 @@ impl Candidate {
             writes_configuration: remedy
                 .actions
                 .iter()
-                .filter_map(target)
+                .filter_map(Action::target)
                 .any(|target| matches!(target.kind, Kind::ConfigMap | Kind::Secret)),
         }
     }
@@ -165,24 +165,6 @@ impl Candidate {
     /// Returns whether this fix runs every command of `other`.
     pub fn includes(&self, other: &Self) -> bool {
         other.commands.iter().all(|command| self.commands.contains(command))
-    }
-}
-
-const fn target(action: &Action) -> Option<&Target> {
-    match action {
-        Action::Patch { target, .. }
-        | Action::Delete { target }
-        | Action::ForceDelete { target }
-        | Action::Recreate { target, .. }
-        | Action::Create { target, .. }
-        | Action::Scale { target, .. }
-        | Action::Undo { target, .. }
-        | Action::Resume { target }
-        | Action::Untaint { target, .. }
-        | Action::AwaitRollout { target }
-        | Action::AwaitUpdated { target, .. }
-        | Action::Uncordon { target } => Some(target),
-        Action::HelmRollback { .. } | Action::Run { .. } => None,
     }
 }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 use squall_api::{Kind, Object};
-use squall_why::{Reason, Target};
+use squall_why::{Effect, Reason, Target};
 
 use crate::candidate::{Candidate, Finding};
 use crate::copy::ClusterCopy;
@@ -18,7 +18,8 @@ const MAX_STEPS: usize = 3;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(tag = "status", rename_all = "camelCase", rename_all_fields = "camelCase")]
 pub enum Verdict {
-    /// The commands unblocked a simulated copy that was stuck for the same reason as the real cluster.
+    /// The commands unblocked a simulated copy that was stuck for the same reason as the real cluster, and nothing in
+    /// the objects then makes a request to the workload fail.
     Verified {
         /// Whether the rollout completed. False means that a DaemonSet was updated only on the nodes that are ready.
         complete: bool,
@@ -32,9 +33,9 @@ pub enum Verdict {
         /// Why the fix is not verified.
         reason: String,
     },
-    /// The copy stayed stuck, so the fix is not recommended.
+    /// The copy stayed stuck or the fix did harm, so the fix is not recommended.
     Failed {
-        /// What still blocked the rollout.
+        /// What still blocked the rollout, or the harm.
         reason: String,
     },
 }
@@ -105,6 +106,19 @@ pub fn verdict(copy: &ClusterCopy, candidate: &Candidate, baseline: &Outcome, ou
         return unverified(format!("it removes this blocker, but then {}", next.cause));
     }
     Verdict::Failed { reason: next.cause.clone() }
+}
+
+/// Judges a fix that has ended the stall by its effect on requests. Returns `None` if it stays verified.
+pub fn objection(operation: Operation, effect: Effect) -> Option<Verdict> {
+    match effect {
+        Effect::Served => None,
+        // A drain is not meant to repair the workloads that it moves.
+        Effect::StillFailing(_) if operation == Operation::Drain => None,
+        Effect::StillFailing(cause) | Effect::Unknown(cause) => {
+            Some(Verdict::Unverified { reason: format!("{}, but {cause}", operation.success()) })
+        }
+        Effect::Worse(harm) => Some(Verdict::Failed { reason: format!("{}, but {harm}", operation.success()) }),
+    }
 }
 
 /// Returns the verdict on a fix that ends the stall, but damages something else.
@@ -207,6 +221,20 @@ mod tests {
         ] {
             let verdict = serde_json::json!(verdict(&ClusterCopy::default(), &candidate("shrink"), baseline, &outcome));
             assert_eq!(verdict["status"], expected, "{outcome:?}");
+        }
+    }
+
+    #[test]
+    fn fix_stays_verified_only_if_requests_succeed() {
+        for (operation, effect, expected) in [
+            (Operation::Rollout, Effect::Served, None),
+            (Operation::Rollout, Effect::StillFailing(String::new()), Some("unverified")),
+            (Operation::Drain, Effect::StillFailing(String::new()), None),
+            (Operation::Drain, Effect::Unknown(String::new()), Some("unverified")),
+            (Operation::Release, Effect::Worse(String::new()), Some("failed")),
+        ] {
+            let verdict = serde_json::json!(objection(operation, effect.clone()));
+            assert_eq!(verdict["status"].as_str(), expected, "{operation:?} {effect:?}");
         }
     }
 

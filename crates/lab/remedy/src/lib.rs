@@ -2,7 +2,8 @@
 //!
 //! A *candidate* is a proposed fix. A *trial* is one simulation, which runs the commands of one candidate. The
 //! *baseline* is a trial without commands. The baseline should get stuck in the same way as the real cluster. The
-//! *subjects* are the objects that a trial waits for. A fix passes only if their rollouts complete.
+//! *subjects* are the objects that a trial waits for. A fix passes only if their rollouts complete, and
+//! [`squall_why::effect_on_requests`] finds no failing request in their final state.
 //!
 //! 1. `copy` reads the objects that matter, and reduces them. It is the only module that accesses the real cluster.
 //! 2. `search` runs the baseline, and then one trial after another, until a candidate works.

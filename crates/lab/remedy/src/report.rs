@@ -45,6 +45,8 @@ pub struct Report {
     pub(crate) evidence: Vec<Evidence>,
     /// The end of the log of a failing container.
     pub(crate) log: Option<Log>,
+    /// If the object is complete, what was examined, and what the objects cannot show. Otherwise null.
+    pub(crate) examined: Option<String>,
     /// What could not be read, and is therefore missing from the diagnosis.
     pub(crate) unread: Vec<String>,
     /// The summary of the first fix, or else the first advice.
@@ -162,6 +164,7 @@ impl Report {
                 previous: log.is_previous,
                 lines: log.lines,
             }),
+            examined: diagnosis.examined.clone(),
             unread: diagnosis.unread.iter().map(ToString::to_string).collect(),
             advice: diagnosis.advice.clone(),
             ..Self::default()

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::{Context, bail};
 use squall_api::{Kind, Object};
 use squall_why::{Clients, Diagnosis, Outlook, Reason, Target};
 
@@ -104,8 +104,15 @@ impl Search {
         if let Some(mismatch) = judge::mismatch(copy.operation, real, &baseline) {
             bail!(mismatch);
         }
-        while let Some(candidate) = self.queue.pop_front() {
-            let verdict = judge::verdict(&copy, &candidate, &baseline, &outcome);
+        while let Some(candidate) = self.queue.front().cloned() {
+            let mut verdict = judge::verdict(&copy, &candidate, &baseline, &outcome);
+            // Whoever deletes an object expects its requests to end.
+            if matches!(verdict, Verdict::Verified { .. }) && copy.operation != Operation::Deletion {
+                let effect = squall_why::effect_on_requests(source, diagnosis, &outcome.ends).await;
+                let effect = effect.context("following the requests to the workload")?;
+                verdict = judge::objection(copy.operation, effect).unwrap_or(verdict);
+            }
+            self.queue.pop_front();
             let is_found = match verdict {
                 Verdict::Verified { .. } => true,
                 // A simulation cannot verify a workaround for a missing ConfigMap, Secret or key. End the search

@@ -57,6 +57,7 @@ impl Report {
                 self.rejected_fixes.iter().take(MAX_SHOWN).flat_map(|fix| fix.lines("Not recommended", self.operation)),
             );
         }
+        lines.extend(self.examined.iter().map(|examined| format!("Examined {examined}.")));
         lines
     }
 

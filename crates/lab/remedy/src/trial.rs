@@ -6,7 +6,7 @@ use anyhow::Context;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::Object;
-use squall_why::Target;
+use squall_why::{FinalState, Target};
 use tempfile::TempDir;
 
 use crate::candidate::{Candidate, Finding};
@@ -81,6 +81,8 @@ pub struct Outcome {
     pub assumptions: Vec<String>,
     /// The final state of the subjects and of the objects that the commands named.
     pub objects: Vec<Value>,
+    /// The subjects with their pods at the end.
+    pub ends: Vec<FinalState>,
 }
 
 /// Runs trials on one copy of a cluster. Dropping the simulator removes the files of the trials.

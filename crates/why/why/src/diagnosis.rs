@@ -35,6 +35,10 @@ pub struct Diagnosis {
     pub advice: Vec<String>,
     /// The last output of the failing container.
     pub log: Option<Log>,
+    /// If a named object is complete, a sentence that says what was examined, and what the objects cannot show.
+    pub examined: Option<String>,
+    /// Whether requests through a Service or a route fail now.
+    pub(crate) loses_requests: bool,
     /// What could not be read.
     pub unread: Vec<Unread>,
     /// Whether the cause lies entirely in API objects, so that a simulation can reproduce it.

@@ -30,6 +30,33 @@ pub struct Finding {
     pub changes: Vec<String>,
     pub log: Option<Log>,
     pub is_reproducible: bool,
+    /// Set only for a Service or a route whose requests were followed.
+    pub loss: Loss,
+}
+
+/// The share of the requests on a path that fail, from 0 to 1.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Loss {
+    /// The share that fails according to the objects.
+    pub certain: f64,
+    /// The sum of the shares that each doubt concerns. It can exceed 1, so that one doubt never hides another.
+    pub doubtful: f64,
+}
+
+impl Loss {
+    /// Returns the loss of a path with both problems, assuming that they hit different requests.
+    pub fn plus(self, other: Self) -> Self {
+        Self { certain: (self.certain + other.certain).min(1.0), doubtful: self.doubtful + other.doubtful }
+    }
+
+    /// Returns what this loss contributes to a path that sends only `share` of its requests this way.
+    pub fn times(self, share: f64) -> Self {
+        Self { certain: self.certain * share, doubtful: self.doubtful * share }
+    }
+
+    pub fn as_doubt(self) -> Self {
+        Self { certain: 0.0, doubtful: self.certain + self.doubtful }
+    }
 }
 
 impl Finding {
@@ -50,6 +77,7 @@ impl Finding {
             changes: Vec::new(),
             log: None,
             is_reproducible: true,
+            loss: Loss::default(),
         }
     }
 
@@ -127,8 +155,13 @@ impl Finding {
     }
 
     /// Records `others` as further causes that may block the object.
-    pub fn also(mut self, others: impl IntoIterator<Item = Self>) -> Self {
-        for link in others.into_iter().flat_map(|other| other.chain) {
+    pub fn also(self, others: impl IntoIterator<Item = Self>) -> Self {
+        self.noting(others.into_iter().flat_map(|other| other.chain))
+    }
+
+    /// Like [`Self::also`], for single links.
+    pub fn noting(mut self, links: impl IntoIterator<Item = Link>) -> Self {
+        for link in links {
             if !self.chain.contains(&link) && !self.other_causes.contains(&link) {
                 self.other_causes.push(link);
             }
@@ -185,6 +218,26 @@ impl Finding {
 
     pub fn with_log(self, log: Option<&Log>) -> Self {
         Self { log: log.filter(|log| !log.lines.is_empty()).cloned(), ..self.external() }
+    }
+
+    /// Records that `share` of the requests fail now, even if the cause may still clear.
+    pub fn failing(self, share: f64) -> Self {
+        Self { loss: Loss { certain: share, doubtful: 0.0 }, ..self }
+    }
+
+    /// Records that `share` of the requests fail if this finding is stuck. Any other finding is only a doubt.
+    pub fn threatening(self, share: f64) -> Self {
+        let finding = self.failing(share);
+        if finding.outlook == Outlook::Stuck { finding } else { finding.into_doubt() }
+    }
+
+    /// Turns a problem on a path into a doubt: the objects suggest it, but requests may well succeed.
+    pub fn into_doubt(self) -> Self {
+        Self { loss: self.loss.as_doubt(), ..self.only_if(false) }
+    }
+
+    pub fn loses_requests(&self) -> bool {
+        self.loss.certain > 0.0
     }
 
     /// If `is_certain` is false, sets the outlook to `Progressing`, because the cause may still clear by itself.

@@ -40,11 +40,12 @@ pub use masking::{MASK, is_credential_name, mask_credentials};
 pub use reader::Clients;
 pub use reason::Reason;
 pub use remedy::{Action, Cleanup, Remedy, Target};
+pub use root_cause::{Effect, FinalState};
 pub use snapshot::{Snapshot, Unread};
 pub use survey::explainable_kinds;
 pub use text::printable;
 pub use url::Url;
-use walk::Need;
+use walk::{Need, Requests};
 
 /// The gate of a PersistentVolumeClaim that waits for its first pod. That is the normal state of an unused claim.
 const UNUSED_CLAIM: Option<Reason> = Some(Reason::Consumer);
@@ -67,8 +68,8 @@ pub async fn diagnose<'a>(
     diagnose_for(clients.into(), Snapshot::of(object, now), object, &Need::Completion).await
 }
 
-/// Like [`diagnose`], but also follows the requests of a route or a Service to their pods. With `url`, only the rule
-/// that matches is followed.
+/// Like [`diagnose`], but also follows the requests of a route, a Service or a workload to their pods. With `url`, only
+/// the rule that matches is followed.
 ///
 /// # Errors
 /// If the apiserver cannot be reached. A read that keeps failing is reported in [`Diagnosis::unread`].
@@ -78,7 +79,20 @@ pub async fn diagnose_requests(
     url: Option<Url>,
     now: Timestamp,
 ) -> Result<Diagnosis, Error> {
-    diagnose_for(clients, Snapshot::of(object, now).accepting_gaps(), object, &Need::Requests(url)).await
+    let need = Need::Requests(url.map_or(Requests::All, Requests::For));
+    diagnose_for(clients, Snapshot::of(object, now).accepting_gaps(), object, &need).await
+}
+
+/// Finds what a fix for `diagnosis` does to the requests of the workloads that it leaves in the states `ends`.
+///
+/// # Errors
+/// If a request to the apiserver fails.
+pub async fn effect_on_requests(
+    clients: Clients<'_>,
+    diagnosis: &Diagnosis,
+    ends: &[FinalState],
+) -> Result<Effect, Error> {
+    clients.run(&mut diagnosis.snapshot.reuse(), |snapshot| root_cause::effect(snapshot, ends)).await
 }
 
 /// Returns the route that gets a request for `url`. Searches all namespaces, or `namespace` if the user may read no
@@ -176,7 +190,8 @@ pub async fn diagnose_all<'a>(
 
 /// Diagnoses the Services and routes whose requests fail for a cause that is not yet `listed`.
 fn broken_paths(snapshot: &Snapshot, namespace: &str, listed: &[Diagnosis]) -> Vec<Diagnosis> {
-    // One list serves all namespaces.
+    // One list of each kind serves all Services.
+    snapshot.all("endpointslices", namespace);
     snapshot.all("networkpolicies", namespace);
     let root = |found: &Diagnosis| found.chain.first().map(|link| (link.target.clone(), link.message.clone()));
     let roots: BTreeSet<_> = listed.iter().map(root).collect();
@@ -184,9 +199,8 @@ fn broken_paths(snapshot: &Snapshot, namespace: &str, listed: &[Diagnosis]) -> V
     // Operators keep Services for roles that no pod has at present, such as the replicas of a database.
     entries.retain(|service| service.meta().owner_references.is_empty());
     entries.extend(root_cause::routes(snapshot, namespace));
-    let all = entries.into_iter().map(|entry| root_cause::diagnose(snapshot, entry, &Need::Requests(None)));
-    // A route that reports its own problem, such as a failed health check, is listed even if that may clear by itself.
-    let is_broken = |found: &Diagnosis| found.outlook == Outlook::Stuck || found.reason == Reason::Route;
+    let all = entries.into_iter().map(|entry| root_cause::diagnose(snapshot, entry, &Need::Requests(Requests::All)));
+    let is_broken = |found: &Diagnosis| found.outlook == Outlook::Stuck || found.loses_requests;
     all.filter(|found| is_broken(found) && !roots.contains(&root(found))).collect()
 }
 

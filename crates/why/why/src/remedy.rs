@@ -160,6 +160,26 @@ impl Action {
         }
     }
 
+    /// Returns the object in the cluster that the action names.
+    #[must_use]
+    pub const fn target(&self) -> Option<&Target> {
+        match self {
+            Self::Patch { target, .. }
+            | Self::Delete { target }
+            | Self::ForceDelete { target }
+            | Self::Recreate { target, .. }
+            | Self::Create { target, .. }
+            | Self::Scale { target, .. }
+            | Self::Undo { target, .. }
+            | Self::Resume { target }
+            | Self::Untaint { target, .. }
+            | Self::AwaitRollout { target }
+            | Self::AwaitUpdated { target, .. }
+            | Self::Uncordon { target } => Some(target),
+            Self::HelmRollback { .. } | Self::Run { .. } => None,
+        }
+    }
+
     /// Returns what the command reads from its standard input.
     #[must_use]
     pub fn stdin(&self) -> Option<String> {

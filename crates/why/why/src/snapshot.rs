@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Event, Node, Pod, Service};
@@ -25,6 +25,9 @@ use crate::walk::Walk;
 /// With more objects of one kind and namespace than this, one list is cheaper than a request for each.
 const MAX_SINGLE_READS: usize = 16;
 
+/// The start of the UID of a pod that exists only in [`Changes`].
+pub(crate) const ASSUMED_UID: &str = "assumed-";
+
 /// The responses to the reads of a diagnosis.
 #[derive(Debug, Default)]
 pub struct Snapshot {
@@ -32,12 +35,17 @@ pub struct Snapshot {
     pub(crate) now: Timestamp,
     /// The object that the user asked about.
     named: Option<Target>,
-    responses: BTreeMap<Query, Response>,
+    responses: BTreeMap<Query, Arc<Response>>,
+    /// Whether the objects show an assumed state instead of the cluster's. See [`Self::assuming`].
+    pub(crate) is_hypothetical: bool,
     unanswered: Mutex<BTreeSet<Query>>,
     walk: Mutex<Walk>,
     /// Whether a read that keeps failing is only named. Otherwise it is an error, which the caller can retry.
     pub(crate) accepts_gaps: bool,
 }
+
+/// The objects that differ from those in the cluster. `None` stands for a deleted object.
+pub(crate) type Changes = BTreeMap<Target, Option<Object>>;
 
 /// Something that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -92,7 +100,8 @@ impl Snapshot {
     /// Returns the objects that were read, without duplicates. Secrets are never included.
     pub fn objects(&self) -> impl Iterator<Item = &Object> {
         let mut seen = BTreeSet::new();
-        let all = self.responses.values().filter_map(Response::listing).flat_map(|listing| &listing.objects);
+        let all =
+            self.responses.values().filter_map(|response| response.listing()).flat_map(|listing| &listing.objects);
         all.filter(move |object| object.kind() != Kind::Secret && seen.insert(Target::from(*object)))
     }
 
@@ -112,7 +121,47 @@ impl Snapshot {
     }
 
     pub(crate) fn insert(&mut self, query: Query, response: Response) {
-        self.responses.insert(query, response);
+        self.responses.insert(query, Arc::new(response));
+    }
+
+    /// Returns a snapshot with the same responses, for another analysis.
+    pub(crate) fn reuse(&self) -> Self {
+        let (named, responses) = (self.named.clone(), self.responses.clone());
+        Self { named, responses, accepts_gaps: self.accepts_gaps, ..Self::at(self.now) }
+    }
+
+    /// Runs `analyze` on the cluster as it would be after `changes`. That cluster has no logs. The reads that the
+    /// analysis lacks are recorded in `self`.
+    pub(crate) fn assuming<T>(&self, changes: &Changes, analyze: impl FnOnce(&Self) -> T) -> T {
+        let mut assumed = Self { is_hypothetical: true, ..self.reuse() };
+        for (query, response) in &mut assumed.responses {
+            let Some(Listing { objects, .. }) = response.listing() else { continue };
+            let is_changed = |object: &Object| changes.contains_key(&object.into());
+            let added: Vec<&Object> = changes.values().flatten().filter(|object| query.selects(object)).collect();
+            if !added.is_empty() || objects.iter().any(is_changed) {
+                let kept = objects.iter().filter(|object| !is_changed(object));
+                *response = Arc::new(Response::objects(kept.chain(added).cloned().collect()));
+            }
+        }
+        let result = analyze(&assumed);
+        self.unanswered().append(&mut assumed.unanswered());
+        result
+    }
+
+    /// Records that the diagnosis rests on these objects.
+    pub(crate) fn note_examined(&self, targets: impl IntoIterator<Item = Target>) {
+        if !self.is_survey() {
+            self.walk().examined.extend(targets);
+        }
+    }
+
+    /// Returns the pods whose logs were read.
+    pub(crate) fn pods_with_logs(&self) -> BTreeSet<&Target> {
+        let pods = self.responses.iter().filter_map(|(query, response)| match (query, &**response) {
+            (Query::Log { pod, .. }, Response::Log(_)) => Some(pod),
+            _ => None,
+        });
+        pods.collect()
     }
 
     /// Returns the queries that were looked up, but have no response yet.
@@ -132,7 +181,7 @@ impl Snapshot {
     pub(crate) fn unread(&self) -> Vec<Unread> {
         let mut by_subject = BTreeMap::new();
         for response in self.responses.values() {
-            if let Response::Failed(unread) = response {
+            if let Response::Failed(unread) = &**response {
                 by_subject.entry(&unread.what).or_insert(unread);
             }
         }
@@ -175,7 +224,7 @@ impl Snapshot {
 
     /// Returns the error if the request for a whole collection failed.
     pub(crate) fn require_list(&self, kind: Kind, namespace: &str) -> Result<(), &Unread> {
-        let response = self.responses.get(&Query::list(kind, namespace, "", ""));
+        let response = self.responses.get(&Query::list(kind, namespace, "", "")).map(Arc::as_ref);
         if let Some(Response::Failed(unread)) = response { Err(unread) } else { Ok(()) }
     }
 
@@ -192,7 +241,8 @@ impl Snapshot {
     /// Looks for an object in all earlier responses. If none has it and its kind is built in, falls back to
     /// [`Self::find`], which queries the cluster.
     pub(crate) fn known(&self, target: &Target) -> Option<&Object> {
-        let listings = self.responses.values().filter_map(Response::listing).map(|listing| &listing.objects);
+        let listings =
+            self.responses.values().filter_map(|response| response.listing()).map(|listing| &listing.objects);
         let mut all = listings.filter(|objects| objects.first().is_some_and(|it| it.kind() == target.kind)).flatten();
         all.find(|it| it.meta().name == target.name && it.meta().namespace == target.namespace)
             .or_else(|| (!target.kind.is_custom()).then(|| self.find(target))??)
@@ -262,18 +312,23 @@ impl Snapshot {
         Some(self.selected(Kind::Pod, namespace, labels, fields)?.iter().filter_map(as_pod).collect())
     }
 
-    /// Returns the pods that match a selector. Sends no request if all pods of the namespace have been read.
+    /// Returns the objects that match a selector. Sends no request if the whole namespace has been read.
+    pub(crate) fn matching(&self, kind: Kind, namespace: &str, selector: &Selector) -> Option<Vec<&Object>> {
+        let listing = self.listing(kind, namespace, Query::list(kind, namespace, &selector.to_string(), ""))?;
+        Some(listing.matching(namespace, selector).collect())
+    }
+
     pub(crate) fn pods_matching(&self, namespace: &str, selector: &Selector) -> Option<Vec<&Pod>> {
-        let listing =
-            self.listing(Kind::Pod, namespace, Query::list(Kind::Pod, namespace, &selector.to_string(), ""))?;
-        Some(listing.matching(namespace, selector).filter_map(as_pod).collect())
+        Some(self.matching(Kind::Pod, namespace, selector)?.into_iter().filter_map(as_pod).collect())
     }
 
     /// Returns the NetworkPolicies of a namespace, both as objects and parsed.
     pub(crate) fn policies(&self, namespace: &str) -> impl Iterator<Item = (&Object, &Policy)> {
         let kind = Kind::from_user_name("networkpolicies");
         let listing = kind.and_then(|kind| self.listing(kind, namespace, Query::list(kind, namespace, "", "")));
-        listing.into_iter().flat_map(Listing::policies).filter(move |(_, policy)| policy.namespace == namespace)
+        let all = listing.into_iter().flat_map(Listing::policies);
+        all.filter(move |(_, policy)| policy.namespace == namespace)
+            .inspect(|(object, _)| self.note_examined([Target::from(*object)]))
     }
 
     pub(crate) fn pods_on(&self, node: &str) -> Option<Vec<&Pod>> {
@@ -319,7 +374,10 @@ impl Snapshot {
     }
 
     pub(crate) fn lookup(&self, query: Query) -> Option<&Response> {
-        let response = self.responses.get(&query);
+        if self.is_hypothetical && matches!(query, Query::Log { .. }) {
+            return None;
+        }
+        let response = self.responses.get(&query).map(Arc::as_ref);
         // A step with an open wait is repeated, and may then not need this query.
         if response.is_none() && self.walk().open.is_empty() {
             self.unanswered().insert(query);
@@ -337,6 +395,21 @@ impl Snapshot {
 impl Query {
     pub fn list(kind: Kind, namespace: &str, labels: &str, fields: &str) -> Self {
         Self::List { kind, namespace: namespace.to_owned(), labels: labels.to_owned(), fields: fields.to_owned() }
+    }
+
+    /// Returns whether the response would contain `object`.
+    pub fn selects(&self, object: &Object) -> bool {
+        match self {
+            Self::List { kind, namespace, labels, fields } => {
+                let has_field = |(field, value)| object.selectable(field).is_some_and(|actual| actual == value);
+                object.kind() == *kind
+                    && (namespace.is_empty() || *namespace == object.meta().namespace)
+                    && Selector::parse(labels).is_ok_and(|selector| selector.matches(&object.meta().labels))
+                    && fields.split_once('=').is_none_or(has_field)
+            }
+            Self::Get(target) => *target == object.into(),
+            Self::Log { .. } | Self::CustomKinds => false,
+        }
     }
 }
 

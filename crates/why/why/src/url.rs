@@ -7,6 +7,9 @@ use crate::text::printable;
 /// The parts of an HTTP or HTTPS URL that routes match.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Url {
+    pub(crate) is_tls: bool,
+    /// The port in the URL, or else the default of its scheme.
+    pub(crate) port: u16,
     /// In lower case, and without a port.
     pub(crate) host: String,
     /// The path, with the query if there is one.
@@ -20,9 +23,11 @@ impl Url {
         let (scheme, rest) = text.split('#').next()?.split_once("://")?;
         let (authority, target) = rest.split_at(rest.find(['/', '?']).unwrap_or(rest.len()));
         let address = authority.rsplit('@').next()?;
-        let host = address.rsplit_once(':').filter(|_| !address.ends_with(']')).map_or(address, |(host, _)| host);
-        let is_http = ["http", "https"].iter().any(|known| scheme.eq_ignore_ascii_case(known));
-        (is_http && !host.is_empty()).then(|| Self {
+        let (host, port) = address.rsplit_once(':').filter(|_| !address.ends_with(']')).unwrap_or((address, ""));
+        let is_tls = scheme.eq_ignore_ascii_case("https");
+        ((is_tls || scheme.eq_ignore_ascii_case("http")) && !host.is_empty()).then(|| Self {
+            is_tls,
+            port: port.parse().unwrap_or(if is_tls { 443 } else { 80 }),
             host: host.trim_end_matches('.').to_ascii_lowercase(),
             target: format!("/{}", target.strip_prefix('/').unwrap_or(target)),
         })

@@ -1,6 +1,6 @@
 //! The state of a walk through the objects that wait for each other. The `root_cause::graph` module drives the walk.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::Object;
 
@@ -17,13 +17,22 @@ pub enum Need {
     Address,
     /// The Service passes a call to a ready pod. The value is the called port, if it is known.
     Call(Option<i32>),
-    /// The object is complete, and a route or a Service also carries its requests to working pods. With a URL, only the
-    /// rule that matches is followed.
-    Requests(Option<Url>),
+    /// The object is complete, and the requests that pass through it reach working pods.
+    Requests(Requests),
     /// The Service carries the requests of a route from this port to working pods.
     Backend(i32, Edge),
     /// The ready pods of a called Service can do their work.
     Dependency,
+}
+
+/// Which requests of a route to follow.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Requests {
+    All,
+    /// Those of the rule that matches a URL.
+    For(Url),
+    /// Those that go to one of these Services.
+    To(BTreeSet<Target>),
 }
 
 /// The ingress controller or gateway that serves a route.
@@ -62,6 +71,8 @@ pub struct Walk {
     pub visits: usize,
     /// The Services that were visited for [`Need::Dependency`].
     pub dependencies: Vec<Target>,
+    /// The objects that the diagnosis rests on. A survey does not record them.
+    pub examined: BTreeSet<Target>,
     /// What was examined only in part, with the limit that applied.
     pub omissions: BTreeMap<&'static str, usize>,
     /// The waits of the current step that the graph has followed. Steps do not share them, because a finding depends on

@@ -65,7 +65,7 @@ async fn handle(request: Request<Incoming>, client: IpAddr, routing: RoutingWatc
     let current = routing.borrow().clone();
     let (head, body) = request.into_parts();
     let route = find_route(&current, &head);
-    let rule = route.map(|route| &route.rule);
+    let rule = route.map(|route| route.rule);
     let destination = route.map_or(current.table.fallback, |route| route.choose(fastrand::u64(..)));
     let upstream = destination.and_then(|index| current.upstreams.get(index));
     let own_response = rule.and_then(|rule| message::own_response(rule, &head));
@@ -91,7 +91,7 @@ async fn handle(request: Request<Incoming>, client: IpAddr, routing: RoutingWatc
     response
 }
 
-fn find_route<'a>(routing: &'a Routing, head: &Parts) -> Option<&'a Route> {
+fn find_route<'a>(routing: &'a Routing, head: &Parts) -> Option<Route<'a>> {
     let host = message::authority(head).split(':').next().unwrap_or_default().to_ascii_lowercase();
     routing.table.find(&routes::Request {
         host: &host,

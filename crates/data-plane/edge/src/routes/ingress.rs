@@ -1,5 +1,6 @@
 //! Parses an Ingress, with the annotations of ingress-nginx and the AWS Load Balancer Controller that affect routing.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde_json::Value;
@@ -13,11 +14,25 @@ use crate::json::{annotation_pointer, list, number, stated, text};
 const NGINX: &str = "nginx.ingress.kubernetes.io";
 const ALB_ACTIONS: &str = "alb.ingress.kubernetes.io/actions";
 
-pub fn rules<'a>(ingress: &'a Value, namespace: &'a str) -> impl Iterator<Item = Rule> + 'a {
+/// How the paths of a host are written.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    Plain,
+    Regex,
+}
+
+/// Returns the rules of an Ingress. The paths of `regex_hosts` are regular expressions, whatever its own annotations.
+pub fn rules<'a>(
+    ingress: &'a Value,
+    namespace: &'a str,
+    regex_hosts: &'a BTreeSet<&str>,
+) -> impl Iterator<Item = Rule> + 'a {
     let explicit = list(ingress, "/spec/rules").iter().enumerate().flat_map(move |(rule_index, entry)| {
+        let host = text(entry, "/host");
+        let syntax = if uses_regex(ingress) || regex_hosts.contains(host) { Syntax::Regex } else { Syntax::Plain };
         list(entry, "/http/paths").iter().enumerate().map(move |(path_index, path)| {
             let pointer = format!("/spec/rules/{rule_index}/http/paths/{path_index}/backend");
-            let rule = Rule::new(RouteKind::Ingress, text(entry, "/host"), pattern(ingress, path), Vec::new());
+            let rule = Rule::new(RouteKind::Ingress, host, pattern(path, syntax), Vec::new());
             with_rewrite(with_backend(rule, ingress, namespace, &pointer), ingress)
         })
     });
@@ -52,11 +67,20 @@ pub fn uses_regex(ingress: &Value) -> bool {
     nginx(ingress, "use-regex") == Some("true") || nginx(ingress, "rewrite-target").is_some()
 }
 
-fn pattern(ingress: &Value, entry: &Value) -> Pattern {
+/// Returns the further names that ingress-nginx accepts for the hosts of an Ingress.
+pub fn aliases(ingress: &Value) -> impl Iterator<Item = String> {
+    nginx(ingress, "server-alias").into_iter().flat_map(|list| list.split(',')).map(|it| it.trim().to_ascii_lowercase())
+}
+
+pub fn is_canary(ingress: &Value) -> bool {
+    nginx(ingress, "canary") == Some("true")
+}
+
+fn pattern(entry: &Value, syntax: Syntax) -> Pattern {
     let path = stated(entry, "/path").unwrap_or("/");
     match (text(entry, "/pathType"), path.strip_suffix('*')) {
         ("Exact", _) => Pattern::Exact(path.to_owned()),
-        _ if uses_regex(ingress) => Pattern::nginx_regex(path),
+        _ if syntax == Syntax::Regex => Pattern::nginx_regex(path),
         // The load balancers of AWS and Google take `/images/*`.
         (_, Some(prefix)) => Pattern::Prefix(prefix.trim_end_matches('.').to_owned()),
         ("Prefix", None) => Pattern::elements(path),
@@ -167,7 +191,7 @@ fn with_timeout(rule: Rule, ingress: &Value) -> Rule {
 
 /// A canary rule matches the requests that its header selects. The table adds its weight to the main rule.
 fn with_canary(mut rule: Rule, ingress: &Value) -> Rule {
-    if nginx(ingress, "canary") != Some("true") {
+    if !is_canary(ingress) {
         return rule;
     }
     let count = |name| nginx(ingress, name).and_then(|count| count.parse::<u32>().ok());

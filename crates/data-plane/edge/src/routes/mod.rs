@@ -6,10 +6,13 @@ mod ingress;
 mod pattern;
 mod rule;
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 pub(crate) use filter::Filter;
 pub use ingress::uses_regex;
+pub(crate) use ingress::{aliases, is_canary};
 pub(crate) use rule::Request;
 pub use rule::{Backend, BackendPort, Canary, RouteKind, Rule};
 
@@ -23,6 +26,11 @@ pub(crate) const MAX_STRING: usize = 4_096;
 /// Returns the rules of a route, or none for an object of another kind. `namespace` applies if the object has none.
 #[must_use]
 pub fn parse(object: &Value, namespace: &str) -> Vec<Rule> {
+    parse_with(object, namespace, &BTreeSet::new())
+}
+
+/// Like [`parse`], but an Ingress has regular expressions as the paths of `regex_hosts`.
+pub(crate) fn parse_with(object: &Value, namespace: &str, regex_hosts: &BTreeSet<&str>) -> Vec<Rule> {
     let namespace = json::stated(object, "/metadata/namespace").unwrap_or(namespace);
     let name = json::name(object);
     match json::kind(object) {
@@ -35,7 +43,7 @@ pub fn parse(object: &Value, namespace: &str) -> Vec<Rule> {
             for key in ingress::long_annotations(object) {
                 tracing::warn!(namespace, name, key, "ignoring an annotation of more than {MAX_STRING} bytes");
             }
-            ingress::rules(object, namespace).take(MAX_RULES).collect()
+            ingress::rules(object, namespace, regex_hosts).take(MAX_RULES).collect()
         }
         "HTTPRoute" => gateway::rules(object, namespace, RouteKind::Http).take(MAX_RULES).collect(),
         "GRPCRoute" => gateway::rules(object, namespace, RouteKind::Grpc).take(MAX_RULES).collect(),

@@ -12,11 +12,21 @@ pub enum Pattern {
     Elements(String),
     Prefix(String),
     Suffix(String),
-    /// `compiled` is `None` if the syntax is not supported, as for lookaheads. Such a pattern matches nothing.
+    /// `compiled` is `None` if the syntax is not supported, as for backreferences. Such a pattern matches nothing.
     Regex {
         source: String,
         compiled: Option<Regex>,
+        lookahead: Option<Lookahead>,
     },
+}
+
+/// A lookahead that follows only literal text, as in `/(?!admin).*`. The `regex` crate has no lookaheads, so this one
+/// is cut out of its expression, and matched separately.
+#[derive(Debug, Clone)]
+pub struct Lookahead {
+    /// Matches the literal text, followed by the content of the lookahead.
+    regex: Regex,
+    is_negative: bool,
 }
 
 impl Pattern {
@@ -26,17 +36,19 @@ impl Pattern {
 
     /// Returns a regular expression that must match the whole text, as in Gateway API.
     pub fn whole_regex(source: &str) -> Self {
-        Self::regex(source, &format!("^(?:{source})$"))
+        Self::regex(source, "^", "$")
     }
 
     /// Returns a regular expression that must match the start of the text in any case, as in ingress-nginx.
     pub fn nginx_regex(source: &str) -> Self {
-        Self::regex(source, &format!("(?i)^(?:{source})"))
+        Self::regex(source, "(?i)^", "")
     }
 
-    fn regex(source: &str, anchored: &str) -> Self {
-        let compiled = RegexBuilder::new(anchored).unicode(false).size_limit(MAX_REGEX_BYTES).build().ok();
-        Self::Regex { source: source.to_owned(), compiled }
+    /// Compiles `source` between the anchors `start` and `end`.
+    fn regex(source: &str, start: &str, end: &str) -> Self {
+        let (rest, lookahead) = Lookahead::cut(source, start).unzip();
+        let compiled = compile(&format!("{start}(?:{}){end}", rest.as_deref().unwrap_or(source)));
+        Self::Regex { source: source.to_owned(), compiled, lookahead }
     }
 
     pub fn matches(&self, text: &str) -> bool {
@@ -47,7 +59,10 @@ impl Pattern {
             }
             Self::Prefix(prefix) => text.starts_with(prefix.as_str()),
             Self::Suffix(suffix) => text.ends_with(suffix.as_str()),
-            Self::Regex { compiled, .. } => compiled.as_ref().is_some_and(|regex| regex.is_match(text.as_bytes())),
+            Self::Regex { compiled, lookahead, .. } => {
+                compiled.as_ref().is_some_and(|regex| regex.is_match(text.as_bytes()))
+                    && lookahead.as_ref().is_none_or(|it| it.regex.is_match(text.as_bytes()) != it.is_negative)
+            }
         }
     }
 
@@ -70,7 +85,7 @@ impl Pattern {
             Self::Suffix(suffix) => Some(format!("/a{suffix}")),
             Self::Regex { source, .. } => {
                 let plain = source.trim_start_matches('^').replace("(?:", "").replace(['(', ')'], "");
-                let literal: String = plain.chars().take_while(|c| c.is_alphanumeric() || "/-_".contains(*c)).collect();
+                let literal: String = plain.chars().take_while(|c| is_literal(*c)).collect();
                 let candidates = ["", "/", "a", "1", "/a", "/1", "a/", "1/"].map(|end| format!("{literal}{end}"));
                 candidates.into_iter().find(|text| !text.is_empty() && self.matches(text))
             }
@@ -101,4 +116,40 @@ impl Pattern {
         }
         expanded
     }
+}
+
+impl Lookahead {
+    /// Returns `source` without its lookahead, and that lookahead. `start` is the anchor of the whole expression.
+    fn cut(source: &str, start: &str) -> Option<(String, Self)> {
+        let negative = source.split_once("(?!");
+        let (before, inside) = negative.or_else(|| source.split_once("(?="))?;
+        let literal = before.trim_start_matches('^').replace("(?:", "").replace('(', "");
+        let (content, after) = split_at_group_end(inside).filter(|_| literal.chars().all(is_literal))?;
+        let regex = compile(&format!("{start}{literal}(?:{content})"))?;
+        Some((format!("{before}{after}"), Self { regex, is_negative: negative.is_some() }))
+    }
+}
+
+/// Splits the text after an opening parenthesis at the parenthesis that closes it.
+fn split_at_group_end(text: &str) -> Option<(&str, &str)> {
+    let mut depth = 0_usize;
+    let mut characters = text.char_indices();
+    while let Some((index, character)) = characters.next() {
+        match character {
+            '\\' => _ = characters.next(),
+            '(' => depth = depth.saturating_add(1),
+            ')' if depth == 0 => return Some((&text[..index], text[index..].strip_prefix(')')?)),
+            ')' => depth = depth.saturating_sub(1),
+            _ => {}
+        }
+    }
+    None
+}
+
+fn is_literal(character: char) -> bool {
+    character.is_alphanumeric() || "/-_".contains(character)
+}
+
+fn compile(expression: &str) -> Option<Regex> {
+    RegexBuilder::new(expression).unicode(false).size_limit(MAX_REGEX_BYTES).build().ok()
 }

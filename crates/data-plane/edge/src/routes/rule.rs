@@ -6,9 +6,11 @@ use std::time::Duration;
 
 use hyper::HeaderMap;
 use hyper::header::HeaderName;
+use squall_api::core::v1::{Service, ServicePort};
 
 use super::filter::Filter;
 use super::pattern::Pattern;
+use crate::profile::ProfileName;
 
 /// The kind of object that a rule comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -101,6 +103,23 @@ pub struct Precedence {
     query_parameters: usize,
 }
 
+impl BackendPort {
+    /// Returns the TCP port of a Service that this reference means. ingress-nginx also accepts the port's `targetPort`.
+    #[must_use]
+    pub fn find<'a>(&self, service: &'a Service, profile: ProfileName) -> Option<&'a ServicePort> {
+        let is_meant = |number: Option<i32>, name: Option<&str>| match self {
+            Self::Number(wanted) => number == Some(i32::from(*wanted)),
+            Self::Name(wanted) => name == Some(wanted),
+            Self::Unset => true,
+        };
+        let ports = || service.spec.ports.iter().filter(|port| ["", "TCP"].contains(&port.protocol.as_str()));
+        let by_target = || ports().find(|port| is_meant(port.target_port.as_int(), port.target_port.as_str()));
+        ports()
+            .find(|port| is_meant(Some(port.port), Some(&port.name)))
+            .or_else(|| by_target().filter(|_| profile == ProfileName::IngressNginx))
+    }
+}
+
 impl Rule {
     pub(super) fn new(kind: RouteKind, host: &str, path: Pattern, backends: Vec<Backend>) -> Self {
         Self {
@@ -159,19 +178,15 @@ impl Rule {
             headers.insert(name.parse::<HeaderName>().ok()?, value.parse().ok()?);
         }
         let (host, method) = (self.sample_host(), self.sample_method.as_deref().unwrap_or("GET"));
-        Self::route(table, &Request { host: &host, method, path, query, headers: &headers })
-    }
-
-    /// Returns the index of the rule in `table` that gets a GET request without headers. `host` is in lower case, and
-    /// `target` is a path with an optional query.
-    pub fn route_get<'a>(table: impl Iterator<Item = &'a Self>, host: &str, target: &str) -> Option<usize> {
-        let (path, query) = target.split_once('?').unwrap_or((target, ""));
-        Self::route(table, &Request { host, method: "GET", path, query, headers: &HeaderMap::new() })
-    }
-
-    fn route<'a>(table: impl Iterator<Item = &'a Self>, request: &Request<'_>) -> Option<usize> {
-        let matching = table.enumerate().filter(|(_, rule)| rule.matches(request));
+        let request = Request { host: &host, method, path, query, headers: &headers };
+        let matching = table.enumerate().filter(|(_, rule)| rule.matches_host(&host) && rule.matches_rest(&request));
         matching.min_by_key(|(_, rule)| Reverse(rule.precedence())).map(|(index, _)| index)
+    }
+
+    /// Returns the rule's regular expression if its syntax is not supported. Such a rule matches no request.
+    #[must_use]
+    pub fn unsupported_path(&self) -> Option<&str> {
+        matches!(self.path, Pattern::Regex { compiled: None, .. }).then(|| self.path.source())
     }
 
     /// Returns whether two rules have the same host and path, and equally many other conditions.
@@ -180,7 +195,8 @@ impl Rule {
         self.host == other.host && self.path.source() == other.path.source() && self.precedence() == other.precedence()
     }
 
-    pub(crate) fn matches(&self, request: &Request<'_>) -> bool {
+    /// Returns whether a request matches in everything but its host.
+    pub(crate) fn matches_rest(&self, request: &Request<'_>) -> bool {
         let has_header = |(name, pattern): &(String, Pattern)| {
             let mut values = request.headers.get_all(name.as_str()).into_iter();
             values.any(|value| value.to_str().is_ok_and(|value| pattern.matches(value)))
@@ -189,15 +205,14 @@ impl Rule {
             let mut pairs = request.query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, "")));
             pairs.find(|(key, _)| key == name).is_some_and(|(_, value)| pattern.matches(value))
         };
-        self.matches_host(request.host)
-            && self.path.matches(request.path)
+        self.path.matches(request.path)
             && self.sample_method.as_ref().is_none_or(|method| method == request.method)
             && self.headers.iter().all(has_header)
             && self.query.iter().all(has_parameter)
     }
 
     /// A wildcard stands for one DNS label in an Ingress, and for one or more in Gateway API.
-    fn matches_host(&self, host: &str) -> bool {
+    pub(crate) fn matches_host(&self, host: &str) -> bool {
         match self.host.strip_prefix('*') {
             Some(domain) => host
                 .strip_suffix(domain)

@@ -26,11 +26,24 @@ fn sample_path_matches_its_rule() {
         (regex.clone(), "/api(/|$)(.*)", "ImplementationSpecific", Some("/api/")),
         (regex.clone(), "/(v1|v2)", "ImplementationSpecific", Some("/v1")),
         (regex.clone(), r"/users/\d+", "ImplementationSpecific", Some("/users/1")),
-        (regex, "/(?!admin).*", "ImplementationSpecific", None),
+        (regex.clone(), "/(?!admin).*", "ImplementationSpecific", Some("/")),
+        (regex, r"/(a)\1", "ImplementationSpecific", None),
     ] {
         let rule = ingress(annotations, path, path_type, json!({"number": 80}));
         assert_eq!(rule.sample_path.as_deref(), sample, "{path}");
         assert!(sample.is_none_or(|sample| rule.path.matches(sample)), "{path}");
+    }
+}
+
+#[test]
+fn lookahead_after_literal_text_is_evaluated() {
+    for (source, matching, other) in [
+        ("/(?!admin).*", "/cart", "/ADMIN/users"),
+        (r"^/shop/((?!api(/|$)|\)).*)", "/shop/apis", "/shop/api"),
+        (r"/(?=v\d)\w+", "/v2", "/va"),
+    ] {
+        let pattern = Pattern::nginx_regex(source);
+        assert!(pattern.matches(matching) && !pattern.matches(other), "{source}");
     }
 }
 

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{Container, PersistentVolumeClaim, Pod, PodAffinityTerm, Taint, Toleration};
-use squall_api::kinds::pod_spec::pod_requests;
+use squall_api::kinds::pod_spec::{pod_requests, spec_during_resize};
 use squall_api::kinds::{OneKind, is_pod_terminal};
 use squall_api::labels::Selector;
 use squall_api::quantity::{self, Milli, Quantity};
@@ -37,7 +37,8 @@ pub fn reduce(pods: Vec<Pod>, involved: &[Object], environment: &mut [Object]) -
                 add(&mut saved, &pod.spec.node_name, ONE_POD);
             }
             let total = totals.entry(group).or_default();
-            pod_requests(&pod.spec, &[]).into_iter().for_each(|(resource, amount)| add(total, resource, amount));
+            let spec = spec_during_resize(&pod).unwrap_or(pod.spec);
+            pod_requests(&spec, &[]).into_iter().for_each(|(resource, amount)| add(total, resource, amount));
         }
     }
     let mut tolerations = BTreeMap::new();

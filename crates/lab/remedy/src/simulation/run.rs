@@ -11,11 +11,12 @@ use anyhow::Context;
 use futures_util::future::LocalBoxFuture;
 use jiff::Timestamp;
 use squall_api::core::v1::{Node, Pod};
-use squall_api::kinds::is_pod_terminal;
+use squall_api::kinds::{is_pod_active, is_pod_terminal};
 use squall_api::meta::controller_of;
 use squall_api::{Kind, Object};
 use squall_client::{Cache, Change, Client, Reason, ResourceRef, Selection, WriteOptions};
 use squall_platform::time::{Instant, now};
+use squall_why::{FinalState, Target};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
@@ -150,6 +151,7 @@ impl Trial {
         };
         let volumes_after = self.volumes().await?;
         let objects = self.final_objects().await?;
+        let ends = self.final_states().await?;
         let mut assumptions: Vec<String> = kubelets.assumptions.take().into_iter().collect();
         assumptions.extend(self.request.operation.assumption().map(str::to_owned));
         if !volumes_after.is_subset(&volumes_before) {
@@ -171,6 +173,7 @@ impl Trial {
                 .find_map(|pod| kubelets.fails_like(pod)),
             assumptions,
             objects,
+            ends,
         })
     }
 
@@ -243,6 +246,17 @@ impl Trial {
         volumes.retain(|volume| !ephemeral.contains(&volume.meta().name));
         let remaining = volumes.iter().map(Object::meta).filter(|meta| meta.deletion_timestamp.is_none());
         Ok(remaining.map(|meta| meta.uid.clone()).collect())
+    }
+
+    async fn final_states(&self) -> anyhow::Result<Vec<FinalState>> {
+        let (all_pods, mut ends) = (self.pods.all(), Vec::new());
+        for subject in &self.subjects {
+            let (workload, census) = (Target::from(subject), Census::new(std::slice::from_ref(subject)));
+            let spec = get(&self.client, &workload).await?.and_then(|object| field(&object, "/spec"));
+            let pods = all_pods.iter().filter(|pod| is_pod_active(pod) && census.includes(pod));
+            ends.push(FinalState { workload, spec, pods: pods.map(|pod| Pod::clone(pod)).collect() });
+        }
+        Ok(ends)
     }
 
     async fn final_objects(&self) -> anyhow::Result<Vec<serde_json::Value>> {

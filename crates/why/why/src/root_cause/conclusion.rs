@@ -1,16 +1,18 @@
 //! Turns the result of a walk into a [`Diagnosis`].
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use squall_api::Object;
+use squall_api::{Kind, Object};
 
-use super::{graph, harm, known_errors, observation};
+use super::{forecast, graph, harm, known_errors, observation, workload_paths};
 use crate::diagnosis::Diagnosis;
 use crate::explanation::{Evidence, Explanation};
 use crate::finding::{Finding, Outlook};
 use crate::reason::Reason;
 use crate::snapshot::Snapshot;
 use crate::survey::explainable_kinds;
+use crate::text::counted;
 use crate::walk::Need;
 
 /// Diagnoses an object. The caller fills in the result's fields `snapshot` and `unread`.
@@ -22,10 +24,34 @@ pub fn diagnose(snapshot: &Snapshot, object: &Object, need: &Need) -> Diagnosis 
 /// of a problem.
 pub fn diagnose_named(snapshot: &Snapshot, object: &Object, need: &Need) -> Diagnosis {
     let mut finding = graph::visit(snapshot, object, need);
-    if finding.outlook == Outlook::Complete && *need != Need::Completion {
-        finding = finding.also(observation::lost_requests(snapshot, object));
+    if *need != Need::Completion {
+        finding = workload_paths::extend(snapshot, object, finding);
     }
-    conclude(snapshot, object, graph::examine(snapshot, || observation::extend(snapshot, object, finding.clone())))
+    let finding = graph::examine(snapshot, || observation::extend(snapshot, object, finding.clone()));
+    let finding = forecast::without_harmful_remedies(snapshot, object, finding);
+    let examined = (finding.outlook == Outlook::Complete).then(|| describe_examined(snapshot, need));
+    Diagnosis { examined, ..conclude(snapshot, object, finding) }
+}
+
+/// Says what a complete diagnosis rests on, and what it cannot rule out.
+fn describe_examined(snapshot: &Snapshot, need: &Need) -> String {
+    let mut counts: BTreeMap<Kind, usize> = BTreeMap::new();
+    for target in &snapshot.walk().examined {
+        *counts.entry(target.kind).or_default() += 1;
+    }
+    let limits = match (need, counts.contains_key(&Kind::Pod) || counts.contains_key(&Kind::Service)) {
+        (Need::Requests(_), true) => {
+            "no request was sent, and the objects do not show DNS, TLS, a service mesh or the app's responses"
+        }
+        (_, true) => "the path of requests was not examined",
+        (_, false) => "the objects do not show whether what they report is true",
+    };
+    let objects = counts
+        .into_iter()
+        .map(|(kind, count)| format!("{count} {}", if count == 1 { kind.info().singular } else { kind.info().plural }));
+    let logs = Some(snapshot.pods_with_logs().len()).filter(|count| *count > 0);
+    let parts = Vec::from_iter(objects.chain(logs.map(|count| format!("the logs of {}", counted(count, "pod")))));
+    format!("{}; {limits}", parts.join(", "))
 }
 
 fn conclude(snapshot: &Snapshot, object: &Object, finding: Finding) -> Diagnosis {
@@ -33,6 +59,8 @@ fn conclude(snapshot: &Snapshot, object: &Object, finding: Finding) -> Diagnosis
     let explanation = summarize(object, &finding);
     let finding = known_errors::explain(finding);
     Diagnosis {
+        examined: None,
+        loses_requests: finding.loses_requests(),
         object: object.clone(),
         explanation,
         reason: finding.reason,

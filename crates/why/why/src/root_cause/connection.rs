@@ -13,10 +13,12 @@ use squall_collections::Order;
 use squall_network_policy::{Peer, PodView, blocks_egress, blocks_ingress};
 use squall_objects::hosts::Hosts;
 
+use super::endpoints::Endpoints;
 use super::policy::{denial, narrow_policy, policies, target_of, view};
+use super::service_port::{Client, Port};
 use super::wait::{self, MAX_FOLLOWED};
 use super::workload::{Controller, Workload};
-use super::{command, logged_errors, output, program, reference, service, target_port};
+use super::{command, logged_errors, output, program, reference, service};
 use crate::finding::{Finding, Outlook};
 use crate::reason::Reason;
 use crate::remedy::Target;
@@ -111,6 +113,14 @@ pub fn of_ready_pod(snapshot: &Snapshot, pod: &Pod) -> Option<Finding> {
         let effect = format!("is ready, but its settings name {}, so any request that needs it fails", address.host);
         found.push(cause.so(&object, effect).only_if(service.is_some()));
     }
+    // A script may tolerate a failed call, so a broken address in it is only a doubt.
+    let scripted = pod.spec.containers.iter().flat_map(|it| addresses(&command::Line::read(pod, it).expanded()));
+    let scripted = scripted.filter(|address| address.is_certain && is_known(address));
+    let in_script = snapshot.at_most(MAX_FOLLOWED, "addresses that a pod calls", scripted).find_map(|address| {
+        let cause = caller.blocked_lookup().or_else(|| caller.call(&address))?;
+        Some(cause.so(&object, format!("is ready, but its command calls {}", address.host)).only_if(false))
+    });
+    found.extend(in_script);
     wait::worst(found)
 }
 
@@ -243,35 +253,30 @@ impl<'a> Caller<'a> {
         servers.retain(|it| {
             it.metadata.uid != self.pod.metadata.uid && member.is_none_or(|name| it.metadata.name == name)
         });
+        let forwarded = service::port(service, number).filter(|_| service.spec.cluster_ip != "None");
+        let protocol = forwarded.map_or("TCP", |port| &port.protocol);
         // Policies treat pods with the same labels alike.
         let mut seen = BTreeSet::new();
         let distinct = servers.iter().filter(|server| seen.insert(&server.metadata.labels));
-        let blocked = snapshot
-            .at_most(MAX_FOLLOWED, "pods of a called Service", distinct)
-            .find_map(|server| self.call_pod(server, service::target_port(service, server, number)?.try_into().ok()?));
+        let blocked = snapshot.at_most(MAX_FOLLOWED, "pods of a called Service", distinct).find_map(|server| {
+            self.call_pod(server, protocol, service::target_port(service, server, number)?.try_into().ok()?)
+        });
         // Do not blame the pod's own Service for being unreachable. An app often just logs its own name. If the pods of
         // a StatefulSet wait for each other, the `stateful_set` module reports that.
         if is_own && (port.is_none() || matches!(self.workload.controller, Controller::StatefulSet(_))) {
             return blocked.filter(|_| port.is_some() || member.is_some());
         }
+        let endpoints = Endpoints::of(snapshot, service)?;
+        let problems = forwarded.map(|port| Port { snapshot, service, endpoints: &endpoints, port });
+        let problems = problems.into_iter().flat_map(|port| port.problems(Client::Pod(self.pod)));
+        let (causes, doubts): (Vec<Finding>, Vec<Finding>) = problems.partition(Finding::loses_requests);
         // A policy usually blocks a wrong target port too, but is not its cause.
-        let forwarded = service.spec.ports.iter().find(|own| own.port == number && service.spec.cluster_ip != "None");
-        let ready: Vec<&Pod> = servers.iter().copied().filter(|pod| is_pod_ready(pod)).collect();
-        let closed = forwarded.and_then(|port| target_port::closed(snapshot, service, port, &ready));
-        let blocked = closed.filter(|cause| cause.outlook == Outlook::Stuck).or(blocked);
+        let blocked = wait::worst(causes).or(blocked);
         wait::worst(blocked.into_iter().chain(service::unreachable(snapshot, &Target::of(service), Some(number))))
             .or_else(|| {
-                let server = servers.first()?;
-                let target = service::target_port(service, server, number)?;
-                let declared: Vec<i32> =
-                    server.spec.containers.iter().flat_map(|it| &it.ports).map(|it| it.container_port).collect();
-                let message =
-                    format!("forwards port {number} to port {target}, but its pods declare only {declared:?}");
-                (!declared.is_empty() && !declared.contains(&target)).then(|| {
-                    Finding::stuck(Reason::Service, Target::of(service), message)
-                        .advise("check its targetPort")
-                        .only_if(!is_pod_ready(self.pod))
-                })
+                // A doubt is the best explanation for a caller that cannot get ready.
+                let doubt = doubts.into_iter().find(|doubt| doubt.loss.doubtful > 0.0)?;
+                Some(Finding { outlook: Outlook::Stuck, ..doubt }.only_if(!is_pod_ready(self.pod)))
             })
     }
 
@@ -283,28 +288,28 @@ impl<'a> Caller<'a> {
             return None;
         }
         if let Some(server) = snapshot.pods(namespace, "", "")?.into_iter().find(|pod| pod.status.pod_ip == host) {
-            return self.call_pod(server, port);
+            return self.call_pod(server, "TCP", port);
         }
         let blocked = blocks_egress(&policies, &view(snapshot, self.pod), &Peer::AnyAddress, "TCP", port)?;
         denial(&blocked, &format!("egress from {} to {host}:{port}", Target::of(self.pod)))
     }
 
-    fn call_pod(&self, server: &Pod, port: u16) -> Option<Finding> {
+    fn call_pod(&self, server: &Pod, protocol: &str, port: u16) -> Option<Finding> {
         let snapshot = self.workload.snapshot;
         let (from, to) = (view(snapshot, self.pod), view(snapshot, server));
         let call = format!("from {} to port {port} of {}", Target::of(self.pod), Target::of(server));
         let (ours, theirs) = (policies(snapshot, &from.namespace), policies(snapshot, &to.namespace));
-        if let Some(blocked) = blocks_egress(&ours, &from, &Peer::Pod(to.clone()), "TCP", port) {
+        if let Some(blocked) = blocks_egress(&ours, &from, &Peer::Pod(to.clone()), protocol, port) {
             return denial(&blocked, &format!("egress {call}"));
         }
         let from = Peer::Pod(from);
-        let finding = denial(&blocks_ingress(&theirs, &from, &to, "TCP", port)?, &format!("ingress {call}"))?;
+        let finding = denial(&blocks_ingress(&theirs, &from, &to, protocol, port)?, &format!("ingress {call}"))?;
         // The caller and the server may be different revisions of one workload. Look for a policy that would allow the
         // call if the server had the caller's labels.
         let revision = PodView { labels: self.pod.metadata.labels.clone(), ..to };
         let narrow = theirs.iter().filter(|_| self.workload.owns(server)).find_map(|policy| {
             let allows = policy.isolates(&revision, squall_network_policy::Direction::Ingress)
-                && blocks_ingress(std::slice::from_ref(policy), &from, &revision, "TCP", port).is_none();
+                && blocks_ingress(std::slice::from_ref(policy), &from, &revision, protocol, port).is_none();
             allows.then(|| snapshot.find(&target_of(policy)?))??
         });
         Some(finding.because(narrow.and_then(|policy| narrow_policy(policy, server))))

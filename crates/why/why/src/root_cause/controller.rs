@@ -1,23 +1,18 @@
 //! Diagnoses the problems that are common to several kinds of workload.
 
 use serde_json::json;
-use squall_api::Kind;
-use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 
 use super::time_limits::RETRY_SECONDS;
 use super::workload::{Workload, count};
-use super::{admission, pod};
+use super::{admission, lease, pod};
 use crate::finding::Finding;
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
-use crate::snapshot::{event_time, typed};
+use crate::snapshot::event_time;
 use crate::text::{counted, trimmed};
 
-/// A standby controller-manager takes over within about 17 seconds. If the leader's Lease has not been renewed for this
-/// long, no controller-manager is running.
-const ABANDONED_LEASE_SECONDS: i64 = 60;
 /// How many pods must fail before that is reported. A single failure is normal, for example after a node restarts.
 const REPEATED_FAILURES: i32 = 3;
 
@@ -85,25 +80,13 @@ pub fn idle(workload: &Workload<'_>) -> Finding {
         Some(observed) if observed < workload.meta().generation => "has a change that its controller has not seen yet",
         _ => "has no blocked pod, but its controller has not taken the next step",
     };
-    let lease: Option<Lease> = snapshot.get(Kind::Lease, "kube-system", "kube-controller-manager").and_then(typed);
-    let renewed =
-        lease.as_ref().and_then(|lease| lease.spec.renew_time).map(|time| snapshot.seconds_since(time.timestamp()));
     let is_ignored = observed.is_none()
         && workload.pods().next().is_none()
         && snapshot.seconds_since(workload.meta().creation_timestamp.timestamp()) > workload.allowed_seconds();
-    let finding = match lease.zip(renewed.filter(|seconds| *seconds > ABANDONED_LEASE_SECONDS)) {
-        Some((lease, seconds)) => Finding::stuck(
-            Reason::Controller,
-            Target::of(&lease),
-            format!("was last renewed {seconds}s ago, so no controller-manager is running"),
-        )
-        .so(workload.object, message)
-        .advise("start a controller-manager"),
-        None => Finding::stuck(Reason::Controller, workload.object, message)
-            .only_if(is_ignored)
-            .advise("if this lasts, check the log of the controller-manager"),
-    };
-    finding.external()
+    let finding = Finding::stuck(Reason::Controller, workload.object, message)
+        .only_if(is_ignored)
+        .advise("if this lasts, check the log of the controller-manager");
+    finding.because(lease::expired(snapshot, workload.pods())).external()
 }
 
 /// Diagnoses a StatefulSet or DaemonSet that still has old pods because its update strategy is `OnDelete`.

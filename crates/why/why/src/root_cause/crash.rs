@@ -16,6 +16,8 @@ use crate::text::{counted, mentions, trimmed};
 /// The least memory limit that is proposed: 256Mi.
 const MODEST_MEMORY: Milli = Milli(256_000 << 20);
 const MEBIBYTE: Milli = Milli(1000 << 20);
+/// The text of the error `EROFS`.
+const READ_ONLY: &str = "read-only file system";
 const SCRATCH_DIRECTORIES: [&str; 4] = ["/var/cache/nginx", "/var/tmp", "/var/run", "/tmp"];
 
 /// Returns `None` if the container is not crashing.
@@ -72,7 +74,9 @@ pub fn diagnose(
             _ if output.contains("exec format error") => "build the image for the node's architecture",
             _ => "correct the error in the container's log",
         };
-        crashed(Reason::CrashLoop, format!("exits with code {}", end.exit_code))
+        let write = output.lines().rfind(|line| mentions(line, &[READ_ONLY]));
+        let cause = write.map(|line| format!(" after a write to a {READ_ONLY}: {}", trimmed(line)));
+        crashed(Reason::CrashLoop, format!("exits with code {}{}", end.exit_code, cause.unwrap_or_default()))
             .remedies(allow_writing(workload, pod, container, &output))
             .advise(advice)
     };
@@ -134,9 +138,8 @@ fn raise_memory(workload: &Workload<'_>, container: &Container) -> Option<Remedy
 fn allow_writing(workload: &Workload<'_>, pod: &Pod, container: &Container, output: &str) -> Option<Remedy> {
     let complains = |error, path: &str| output.lines().any(|line| mentions(line, error) && line.contains(path));
     let is_mounted = |path: &str| container.volume_mounts.iter().any(|mount| mount.mount_path == path);
-    if let Some(path) = SCRATCH_DIRECTORIES
-        .into_iter()
-        .find(|path| complains(&["read-only file system"][..], path) && !is_mounted(path))
+    if let Some(path) =
+        SCRATCH_DIRECTORIES.into_iter().find(|path| complains(&[READ_ONLY][..], path) && !is_mounted(path))
     {
         return workload.edit(format!("mount an empty directory at {path}"), |spec| {
             let mut volume = Volume { name: format!("scratch{}", path.replace('/', "-")), ..Volume::default() };

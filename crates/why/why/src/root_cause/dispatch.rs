@@ -5,7 +5,7 @@ use squall_api::{Kind, Object};
 use super::workload::{Children, Controller, Workload};
 use super::{
     address, backend, budget, claim, conditions, cron_job, custom, daemon_set, deletion, deployment, drain, extension,
-    job, operator, pod, release, replica_set, route, service, stateful_set, webhook,
+    job, operator, pod, release, replica_set, route, route_table, service, staleness, stateful_set, webhook,
 };
 use crate::finding::{Finding, Outlook};
 use crate::helm;
@@ -21,12 +21,13 @@ pub fn step(snapshot: &Snapshot, object: &Object, need: &Need) -> Step {
         Need::Call(port) => typed(object).and_then(|service| service::of_call(snapshot, &service, *port)),
         Need::Backend(port, edge) => typed(object).map(|service| backend::of_route(snapshot, &service, *port, edge)),
         Need::Dependency => typed(object).and_then(|service| backend::behind(snapshot, &service)),
-        Need::Requests(url) => match (object, by_kind(snapshot, object)) {
+        Need::Requests(requests) => match (object, by_kind(snapshot, object)) {
             (_, own) if object.meta().deletion_timestamp.is_some() => own,
             (Object::Service(service), _) => {
-                Some(backend::of_service(snapshot, service).beside(address::without_address(snapshot, object)))
+                let path = backend::of_service(snapshot, service);
+                Some(Finding { loss: path.loss, ..path.beside(address::without_address(snapshot, object)) })
             }
-            (_, own) if route::is_route(object.kind()) => Some(route::diagnose(snapshot, object, url.as_ref(), own)),
+            (_, own) if route_table::is_route(object.kind()) => Some(route::diagnose(snapshot, object, requests, own)),
             (_, own) => own,
         },
     };
@@ -72,6 +73,11 @@ fn of_workload(snapshot: &Snapshot, object: &Object) -> Finding {
         return without_pods(snapshot, object);
     };
     let mut finding = by_controller(&workload, object);
+    if finding.outlook == Outlook::Complete
+        && let Some(outdated) = staleness::of_workload(snapshot, object)
+    {
+        finding = Finding { evidence: finding.evidence, ..outdated };
+    }
     let is_new_failing = finding.is_fault() && finding.reason != Reason::EarlierTemplate;
     if is_new_failing && finding.outlook != Outlook::NeedsPerson && finding.changes.is_empty() {
         finding.changes = workload.changes();

@@ -16,13 +16,19 @@ use crate::walk::Edge;
 const HTTP_PORTS: [i32; 2] = [80, 443];
 /// The label of what a controller generates for a Gateway. See GEP-1762 in kubernetes-sigs/gateway-api.
 const GATEWAY_LABEL: &str = "gateway.networking.k8s.io/gateway-name";
+const MAX_LABEL_LEN: usize = 63;
 
 /// Follows the route's published address to a Service. Failing that, uses the label of the product's usual installation.
 pub fn of_route(snapshot: &Snapshot, route: &Object, profile: Option<ProfileName>) -> Edge {
     behind_address(snapshot, route).unwrap_or_else(|| match profile {
         Some(ProfileName::IngressNginx) => labeled("app.kubernetes.io/name=ingress-nginx"),
         Some(ProfileName::Traefik) => labeled("app.kubernetes.io/name=traefik"),
-        _ => Edge::default(),
+        _ => match gateway::of_route(snapshot, route).as_slice() {
+            [gateway] if gateway.meta().name.len() <= MAX_LABEL_LEN => {
+                labeled(&format!("{GATEWAY_LABEL}={}", gateway.meta().name))
+            }
+            _ => Edge::default(),
+        },
     })
 }
 

@@ -48,12 +48,14 @@ pub fn missing_certificate(snapshot: &Snapshot, route: &Object) -> Option<Findin
 pub fn unhealthy_backends(ingress: &Object) -> Option<Finding> {
     let mut states: BTreeMap<String, String> =
         serde_json::from_str(ingress.meta().annotations.get("ingress.kubernetes.io/backends")?).ok()?;
+    let total = states.len();
     states.retain(|_, state| state == "UNHEALTHY");
     (!states.is_empty()).then(|| {
         let message =
             format!("reports that the load balancer's own health check fails for {}", listed(states.keys(), ", "));
         Finding::progressing(Reason::Route, ingress, message)
             .advise("compare the path and the port of that health check with those of the readiness probe")
+            .failing(states.len() as f64 / total as f64)
     })
 }
 

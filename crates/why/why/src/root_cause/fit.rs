@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_api::core::v1::{Node, NodeSelector, Pod, PodAffinityTerm, PodSpec, Taint};
-use squall_api::kinds::pod_spec::{Totals, pod_requests};
+use squall_api::kinds::pod_spec::{Totals, pod_requests, spec_during_resize};
 use squall_api::quantity::{self, Milli};
 use squall_api::{Object, node_affinity};
 use squall_scheduling::pod_affinity::{Terms, affinity_terms};
@@ -94,7 +94,7 @@ impl<'a> Fit<'a> {
             // On a node that is assumed full, only the requests of the removed pods are free. So count this pod's
             // requests as free; `add` subtracts them again if the pod remains.
             for (resource, amount) in
-                requests(&other.spec).into_iter().filter(|(resource, _)| is_assumed_full(name, resource))
+                held(other, &fit.requests).into_iter().filter(|(resource, _)| is_assumed_full(name, resource))
             {
                 fit.free.entry((name, resource)).and_modify(|free| *free = free.plus(amount));
             }
@@ -171,7 +171,7 @@ impl<'a> Fit<'a> {
     fn add(&mut self, other: &'a Pod, node: &'a Node) {
         let pod = self.pod;
         let name = node.metadata.name.as_str();
-        for (resource, amount) in requests(&other.spec) {
+        for (resource, amount) in held(other, &self.requests) {
             self.free.entry((name, resource)).and_modify(|free| *free = free.minus(amount));
         }
         if let Some(port) =
@@ -194,6 +194,13 @@ impl<'a> Fit<'a> {
 /// Returns a pod's requests, including the one pod slot that it takes.
 pub fn requests(spec: &PodSpec) -> Totals<'_> {
     pod_requests(spec, &[]).into_iter().chain([("pods", Milli(1000))]).collect()
+}
+
+/// Returns how much of each resource in `wanted` a scheduled pod holds. During a resize, that can exceed its spec.
+pub fn held<'a>(pod: &Pod, wanted: &Totals<'a>) -> Totals<'a> {
+    let resized = spec_during_resize(pod);
+    let all = requests(resized.as_ref().unwrap_or(&pod.spec));
+    wanted.keys().filter_map(|resource| Some((*resource, *all.get(resource)?))).collect()
 }
 
 pub fn allocatable(node: &Node, resource: &str) -> Milli {

@@ -1,7 +1,5 @@
 //! Diagnoses the attachment of a route to its Gateways.
 
-use std::collections::BTreeSet;
-
 use serde_json::Value;
 use squall_api::{Kind, Object};
 use squall_workload::content::routes::GATEWAY_GROUP;
@@ -13,6 +11,7 @@ use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::Snapshot;
 use crate::text::{items, string};
+use crate::url::Url;
 
 /// An entry of a route's `parentRefs` that names a Gateway.
 struct Parent {
@@ -25,15 +24,41 @@ pub fn of_route<'a>(snapshot: &'a Snapshot, route: &Object) -> Vec<&'a Object> {
     parents(snapshot, route).iter().filter_map(|parent| snapshot.find(&parent.gateway)?).collect()
 }
 
-/// Returns the host names of the listeners that a route names. An empty name stands for every host.
-pub fn listener_hosts(snapshot: &Snapshot, route: &Object) -> BTreeSet<String> {
-    let mut hosts = BTreeSet::new();
-    for Parent { gateway, reference } in parents(snapshot, route) {
-        let json = snapshot.find(&gateway).flatten().map(Object::to_json).unwrap_or_default();
-        let named = items(&json["spec"]["listeners"]).iter().filter(|it| listeners::is_named(it, &reference));
-        hosts.extend(named.map(|listener| string(&listener["hostname"]).to_ascii_lowercase()));
-    }
-    hosts
+/// Returns whether a route is attached to a listener that gets the requests for `url`. That is assumed for an Ingress,
+/// and for a Gateway that is unknown.
+pub fn is_attached_for(snapshot: &Snapshot, route: &Object, url: &Url) -> bool {
+    let parents = parents(snapshot, route);
+    let is_attached = |Parent { gateway, reference }: &Parent| {
+        let Some(gateway) = snapshot.find(gateway).flatten().map(Object::to_json) else { return true };
+        listeners_for(&gateway, url).into_iter().any(|listener| listeners::is_named(listener, reference))
+    };
+    parents.is_empty() || parents.iter().any(is_attached)
+}
+
+/// Returns the listeners that may get a request. A load balancer before the Gateway may map the port of the URL to
+/// another one, or terminate TLS and keep the port.
+fn listeners_for<'a>(gateway: &'a Value, url: &Url) -> Vec<&'a Value> {
+    let has_port = |listener: &Value| listener["port"] == url.port;
+    let fitting = items(&gateway["spec"]["listeners"]).iter().filter(|listener| {
+        let has_protocol = match string(&listener["protocol"]) {
+            "HTTP" => !url.is_tls || has_port(listener),
+            "HTTPS" => url.is_tls,
+            other => other.is_empty(),
+        };
+        has_protocol && listeners::hosts_overlap(string(&listener["hostname"]), &url.host)
+    });
+    let (on_port, others): (Vec<&Value>, Vec<&Value>) = fitting.partition(|listener| has_port(listener));
+    if on_port.is_empty() { others } else { on_port }
+}
+
+/// Diagnoses a route that matches `url`, but not on the listener for its scheme and port.
+pub fn other_listener(snapshot: &Snapshot, route: &Object, url: &Url) -> Option<Finding> {
+    (!is_attached_for(snapshot, route, url)).then(|| {
+        let protocol = if url.is_tls { "HTTPS" } else { "HTTP" };
+        let message = format!("matches {url}, but is attached to no listener for {protocol} on port {}", url.port);
+        Finding::stuck(Reason::Route, route, message)
+            .advise("attach it to that listener, or ask for the URL that the Gateway itself receives")
+    })
 }
 
 /// Finds why no Gateway passes the requests for `host` to a route.

@@ -20,6 +20,7 @@ const MAX_VISITS: usize = 2_000;
 /// Diagnoses an object. The finding's chain leads from the root cause to this object.
 pub fn visit(snapshot: &Snapshot, object: &Object, need: &Need) -> Finding {
     let target = Target::from(object);
+    snapshot.note_examined([target.clone()]);
     let mut walk = snapshot.walk();
     if walk.path.is_empty() {
         walk.dependencies.clear();

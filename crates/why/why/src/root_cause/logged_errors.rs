@@ -104,9 +104,11 @@ impl<'a> Lines<'a> {
     fn of(logs: &[(&'a Pod, &'a Log)], matches: impl Fn(&str) -> bool) -> Option<Self> {
         let all = logs.iter().filter_map(|(pod, log)| {
             let lines: Vec<&str> = log.newest_first().filter(|line| matches(line)).collect();
-            // An access log shows only the status, and not its reason.
-            let example = lines.iter().min_by_key(|line| line.contains("\" 5"))?;
-            Some(Self { pod, container: &log.container, count: lines.len(), example })
+            // An access log has one line for each request, but not the reason. An error log may have several.
+            let is_access = |line: &&&str| line.contains("\" 5");
+            let requests = lines.iter().filter(is_access).count();
+            let count = if requests > 0 { requests } else { lines.len() };
+            Some(Self { pod, container: &log.container, count, example: lines.iter().min_by_key(is_access)? })
         });
         all.max_by_key(|lines| lines.count)
     }

@@ -10,10 +10,12 @@
 //!
 //! A remedy never adds a new toleration, binds a volume that belongs to another claim, or disables an admission or
 //! security control. Where only such a change would help, the finding has advice instead. `harm` checks what the user
-//! would lose with each remedy. If no definite cause was found, `observation` lists anything suspicious.
+//! would lose with each remedy, and `forecast` what the remedy does to requests. If no definite cause was found,
+//! `observation` lists anything suspicious.
 
 mod conclusion;
 mod dispatch;
+mod forecast;
 mod graph;
 mod harm;
 mod known_errors;
@@ -37,6 +39,7 @@ mod release;
 mod address;
 mod conditions;
 mod extension;
+mod lease;
 mod operator;
 mod policy;
 mod reference;
@@ -46,12 +49,16 @@ mod staleness;
 // The path of a request.
 mod backend;
 mod edge;
+mod endpoints;
 mod entrance;
 mod gateway;
 mod literal_path;
 mod logged_errors;
 mod route;
+mod route_table;
+mod service_port;
 mod target_port;
+mod workload_paths;
 
 // Changes to a workload.
 mod change;
@@ -104,6 +111,7 @@ mod volume;
 mod tests;
 
 pub use conclusion::{diagnose, diagnose_named};
+pub use forecast::{Effect, FinalState, effect};
 pub use observation::in_namespace as observations;
-pub use route::{all as routes, serving as route_serving};
+pub use route_table::{all as routes, serving as route_serving};
 pub use time_limits::RECENT_SECONDS;

@@ -8,17 +8,16 @@ use squall_collections::Order;
 use super::time_limits::RECENT_SECONDS;
 use super::wait::{self, MAX_FOLLOWED};
 use super::workload::{self, Workload};
-use super::{conditions, connection, flux, gitops, graph, operator, output, pod, reference, route, service};
+use super::{conditions, connection, flux, gitops, graph, lease, operator, output, pod, reference};
 use crate::finding::{Finding, Link, Outlook};
 use crate::reason::Reason;
 use crate::remedy::Target;
-use crate::snapshot::{Snapshot, as_event, as_pod, event_time, typed};
+use crate::snapshot::{Snapshot, as_event, as_pod, event_time};
 use crate::status;
 use crate::text::{counted, detail, mentions, string, trimmed};
 use crate::walk::Need;
 
 const MAX_SHOWN: usize = 10;
-const MAX_ENTRIES: usize = 10;
 /// The additional kinds to read if nothing in a namespace is stuck. They are read only if the user may list nodes.
 const FURTHER_KINDS: [&str; 6] =
     ["namespaces", "customresourcedefinitions", "horizontalpodautoscalers", "networkpolicies", "roles", "rolebindings"];
@@ -56,23 +55,6 @@ pub fn extend(snapshot: &Snapshot, object: &Object, finding: Finding) -> Finding
         .also(warning)
 }
 
-/// Finds a Service or a route that fails to carry requests to a healthy workload.
-pub fn lost_requests(snapshot: &Snapshot, workload: &Object) -> Option<Finding> {
-    let labels = Some(service::pod_labels(workload)).filter(|_| workload.kind().info().group == "apps")?;
-    let meta = workload.meta();
-    let mut services = snapshot.all("services", &meta.namespace);
-    services.retain(|it| it.meta().name == meta.name || typed(it).is_some_and(|it| service::selects(&it, &labels)));
-    let leads_here = |route: &&Object| {
-        let mut backends = route::rules(snapshot, route).into_iter().flat_map(|rule| rule.backends);
-        backends.any(|backend| services.iter().any(|service| service.meta().name == backend.service))
-    };
-    let routes = if services.is_empty() { Vec::new() } else { route::all(snapshot, &meta.namespace) };
-    let entries = routes.into_iter().filter(leads_here).chain(services.iter().copied());
-    snapshot.at_most(MAX_ENTRIES, "routes and Services of a workload", entries).find_map(|entry| {
-        Some(graph::visit(snapshot, entry, &Need::Requests(None))).filter(|found| found.outlook == Outlook::Stuck)
-    })
-}
-
 /// Returns the signs of trouble in a namespace. The caller has found no stuck object there.
 pub fn in_namespace(snapshot: &Snapshot, namespace: &str) -> Vec<Link> {
     let mut objects =
@@ -100,7 +82,10 @@ pub fn in_namespace(snapshot: &Snapshot, namespace: &str) -> Vec<Link> {
         let workload = Workload::of(snapshot, pod)?;
         graph::examine(snapshot, || of_pods(&workload).unwrap_or_else(|| Finding::idle(pod))).unless_complete()
     });
-    let signs = blocked.chain(workloads).chain(tasks).flat_map(|found| found.chain).chain(warnings);
+    let pods = snapshot.all("pods", namespace).into_iter().filter_map(as_pod);
+    let lease = snapshot.nodes().and_then(|_| lease::expired(snapshot, pods));
+    let signs =
+        lease.into_iter().chain(blocked).chain(workloads).chain(tasks).flat_map(|found| found.chain).chain(warnings);
     snapshot.at_most(MAX_SHOWN, "signs of trouble", signs).collect()
 }
 

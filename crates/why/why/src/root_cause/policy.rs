@@ -7,8 +7,8 @@ use squall_api::core::v1::{Pod, Service, ServicePort};
 use squall_api::{Kind, Object};
 use squall_network_policy::{Blocked, Direction, Peer, PodView, Policy, blocks_egress, blocks_ingress};
 use squall_workload::content::network_policy::{NetworkPolicy, rule_allowing};
-use squall_workload::service_ports;
 
+use super::endpoints::Receiver;
 use super::{edge, service};
 use crate::finding::Finding;
 use crate::reason::Reason;
@@ -27,23 +27,19 @@ pub fn from_apiserver(snapshot: &Snapshot, reference: &Value) -> Option<Finding>
     denial(&blocked, &format!("ingress from the apiserver to port {port} of {}", Target::of(server)))
 }
 
-/// Finds a NetworkPolicy that keeps `edge` from the `pods` behind a port of a Service. Without an edge, the policies
-/// must block that port for every client.
+/// Finds a NetworkPolicy that keeps `edge` from a pod behind a port of a Service. Without an edge, the policies must
+/// block that port for every client.
 pub fn before_service(
     snapshot: &Snapshot,
     service: &Service,
     port: &ServicePort,
-    pods: &[&Pod],
+    receiver: Receiver<'_>,
     edge: Option<&Edge>,
 ) -> Option<Finding> {
-    // Policies treat pods with the same labels alike.
-    let mut seen = BTreeSet::new();
-    let mut servers = pods.iter().filter(|pod| !pod.spec.host_network && seen.insert(&pod.metadata.labels));
-    let finding = servers.find_map(|server| {
-        let number = u16::try_from(service_ports::resolve(&server.spec, &port.target_port)?).ok()?;
-        blocked_ingress(snapshot, server, port, number, edge)
-            .or_else(|| blocked_egress(snapshot, edge?, server, number))
-    })?;
+    let server = Some(receiver.pod).filter(|pod| !pod.spec.host_network)?;
+    let number = u16::try_from(receiver.port).ok()?;
+    let finding = blocked_ingress(snapshot, server, port, number, edge)
+        .or_else(|| blocked_egress(snapshot, edge?, server, number))?;
     // The policies of a network plugin, such as a CiliumNetworkPolicy, may allow more.
     let namespace = &finding.chain.first()?.target.namespace;
     let mut plugins =
@@ -64,19 +60,28 @@ fn blocked_ingress(
     let namespace = &server.metadata.namespace;
     let to = snapshot.policies(namespace).next().map(|_| view(snapshot, server))?;
     let isolating = snapshot.policies(namespace).filter(|(_, policy)| policy.isolates(&to, Direction::Ingress));
-    let (policies, peers, client): (Vec<Policy>, _, _) = match edge {
-        Some(edge) => (
-            isolating.map(|(_, it)| it.clone()).collect(),
-            edge_peers(snapshot, namespace, edge)?,
-            "the route's controller",
-        ),
-        None => (isolating.map(|(it, _)| for_any_client(it)).collect(), vec![Peer::AnyAddress], "any client"),
+    let policies: Vec<Policy> = match edge {
+        Some(_) => isolating.map(|(_, it)| it.clone()).collect(),
+        None => isolating.map(|(it, _)| for_any_client(it)).collect(),
     };
-    let verdicts = peers.iter().map(|peer| blocks_ingress(&policies, peer, &to, &port.protocol, number));
-    let blocked = verdicts.collect::<Option<Vec<_>>>()?.into_iter().max_by_key(|blocked| blocked.is_port_only)?;
+    let judge = |peer: &Peer| blocks_ingress(&policies, peer, &to, &port.protocol, number);
+    let known = edge.map(|edge| edge::pods(snapshot, edge)).unwrap_or_default();
+    // A policy that admits a pod without labels, in a namespace without labels, admits every controller.
+    let stranger = known.is_empty().then(|| Peer::Pod(PodView::default()));
+    let of_stranger = stranger.iter().map(judge).collect::<Option<Vec<_>>>()?;
+    let clients = if known.is_empty() && edge.is_some() { possible_controllers(snapshot, namespace) } else { known };
+    // A pod in the network of its node connects from that node's address, which policies usually admit.
+    let verdicts = clients.iter().map(|pod| judge(&Peer::Pod(view(snapshot, pod))).filter(|_| !pod.spec.host_network));
+    let verdicts = verdicts.collect::<Option<Vec<_>>>()?.into_iter().chain(of_stranger);
+    let blocked = verdicts.max_by_key(|blocked| blocked.is_port_only)?;
+    let client = if edge.is_some() { "the route's controller" } else { "any client" };
+    let finding = denial(&blocked, &format!("ingress from {client} to port {number} of {}", Target::of(server)))?;
+    if clients.is_empty() && judge(&Peer::AnyPodElsewhere).is_none() {
+        let message = format!("admits only some pods to port {number}, and no pod of the route's controller was found");
+        return Some(Finding::progressing(Reason::NetworkPolicy, target_of(blocked.policies.first()?)?, message));
+    }
     let closest = snapshot.find(&target_of(blocked.policies.first()?)?)??;
     let fix = allow_target_port(closest, port, number).filter(|_| blocked.is_port_only);
-    let finding = denial(&blocked, &format!("ingress from {client} to port {number} of {}", Target::of(server)))?;
     Some(finding.remedies(fix.or_else(|| allow_edge(snapshot, closest, edge?, number))))
 }
 
@@ -122,16 +127,12 @@ fn for_any_client(policy: &Object) -> Policy {
     Policy::from_json(&json, &policy.meta().namespace)
 }
 
-/// Returns the peers from which an edge may connect. Returns `None` if it connects from the address of a node.
-fn edge_peers(snapshot: &Snapshot, namespace: &str, edge: &Edge) -> Option<Vec<Peer>> {
-    let mut pods = edge::pods(snapshot, edge);
-    let unknown = pods.is_empty().then_some(Peer::AnyPodElsewhere);
-    if unknown.is_some() {
-        let neighbors = snapshot.all("pods", namespace).into_iter().filter_map(as_pod);
-        pods.extend(neighbors.filter(|pod| edge::may_be_controller(pod)));
-    }
-    let known = pods.iter().map(|pod| Peer::Pod(view(snapshot, pod)));
-    pods.iter().all(|pod| !pod.spec.host_network).then(|| known.chain(unknown).collect())
+/// Returns the pods that may belong to a controller that could not be identified, one for each set of labels.
+fn possible_controllers<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Pod> {
+    let mut seen = BTreeSet::new();
+    let all = snapshot.labeled(Kind::Pod, namespace, "").iter().filter_map(as_pod);
+    all.filter(|pod| edge::may_be_controller(pod) && seen.insert((&pod.metadata.namespace, &pod.metadata.labels)))
+        .collect()
 }
 
 /// Proposes to add the pod's port `number` to a rule that names the Service's `port` instead.

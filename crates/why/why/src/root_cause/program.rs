@@ -1,5 +1,7 @@
 //! Asks the [workload model](squall_workload) what the program in a container does, and why it may fail to start.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 use squall_api::Kind;
 use squall_api::core::v1::{Container, Pod, PodSpec, Service};
@@ -8,8 +10,9 @@ use squall_objects::hosts::Hosts;
 use squall_objects::{ObjectId, Usage};
 use squall_workload::fact::Premise;
 use squall_workload::object::Object;
-use squall_workload::program::{Address, Lifetime, Resource, infer};
+use squall_workload::program::{Address, Lifetime, Resource, infer, ports};
 use squall_workload::release::{Release, Traits};
+use squall_workload::service_ports;
 use squall_workload::settings::{Objects, Settings};
 use squall_workload::signs::OF_FAILED_START;
 
@@ -17,7 +20,7 @@ use super::workload::{Workload, container, containers};
 use crate::finding::Finding;
 use crate::reason::Reason;
 use crate::remedy::Target;
-use crate::snapshot::{Snapshot, typed};
+use crate::snapshot::{ASSUMED_UID, Snapshot, typed};
 use crate::status::container_statuses;
 
 /// The ConfigMap that every pod mounts. It holds no settings.
@@ -32,6 +35,18 @@ pub struct Profile {
     is_endless: bool,
     /// The problems that may keep the program from starting, as sentences.
     concerns: Vec<String>,
+    ports: Ports,
+}
+
+/// The ports of a container.
+#[derive(Default)]
+pub struct Ports {
+    /// The ports on which it is expected to listen.
+    pub listening: BTreeSet<i32>,
+    /// The same for the preceding revision. Empty if there is none.
+    pub preceding: BTreeSet<i32>,
+    /// The ports in the settings whose name says nothing more specific, such as `PORT` or `listen`.
+    pub configured: BTreeSet<i32>,
 }
 
 /// Returns the failing container of `pod`. `own` is the pod's diagnosis so far.
@@ -50,9 +65,27 @@ pub fn services(snapshot: &Snapshot, namespace: &str) -> (Vec<Service>, Hosts) {
 
 /// Returns the profile of a container, or `None` while some of its objects have yet to be read.
 pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Option<Profile> {
-    let (snapshot, namespace) = (workload.snapshot, &pod.metadata.namespace);
+    let previous = workload.previous().filter(|_| !workload.is_old(pod));
+    profile_since(workload, pod, container, previous.map(|old| old.template.spec))
+}
 
-    let previous = workload.previous().filter(|_| !workload.is_old(pod)).map(|old| old.template.spec);
+/// Returns the ports of the container that the requests for the port `number` of a pod are meant for.
+pub fn ports(snapshot: &Snapshot, pod: &Pod, number: i32) -> Option<Ports> {
+    let object = pod.clone().into();
+    let workload = Workload::controlling(snapshot, &object)?;
+    // An assumed pod has the newest template, but belongs to no stored revision.
+    let preceding = workload.preceding().filter(|_| pod.metadata.uid.starts_with(ASSUMED_UID) || !workload.is_old(pod));
+    let container = service_ports::owner(&pod.spec, number).or(pod.spec.containers.first())?;
+    Some(profile_since(&workload, pod, container, preceding.map(|old| old.template.spec))?.ports)
+}
+
+fn profile_since(
+    workload: &Workload<'_>,
+    pod: &Pod,
+    container: &Container,
+    previous: Option<PodSpec>,
+) -> Option<Profile> {
+    let (snapshot, namespace) = (workload.snapshot, &pod.metadata.namespace);
     let mut others = config_maps(snapshot, namespace, previous.iter().chain([&pod.spec]));
     let (services, hosts) = services(snapshot, namespace);
     if !snapshot.is_settled() {
@@ -72,7 +105,13 @@ pub fn profile(workload: &Workload<'_>, pod: &Pod, container: &Container) -> Opt
     let needs = program.needs.into_iter().filter(|need| !matches!(need.resource, Resource::WritableDirectory(_)));
     let needs = needs.map(|need| qualified(format!("its container {} {}", container.name, need.lack), &need.premise));
     let signs = OF_FAILED_START.iter().filter_map(|find| find(view, before));
+    let configured = ports::configured(view).filter(|(setting, _)| setting.words.len() == 1);
     Some(Profile {
+        ports: Ports {
+            listening: program.ports.into_keys().map(i32::from).collect(),
+            preceding: before.into_iter().flat_map(ports::expected).map(i32::from).collect(),
+            configured: configured.map(|(_, port)| port.into()).collect(),
+        },
         calls: program.calls.into_iter().map(|call| call.address).collect(),
         is_endless: matches!(program.lifetime, Lifetime::Endless(_)),
         concerns: needs.chain(signs.map(|sign| qualified(sign.message, &sign.premise))).collect(),
@@ -105,7 +144,7 @@ pub fn has_unread_settings(snapshot: &Snapshot, pod: &Pod) -> bool {
 fn config_maps<'a>(snapshot: &Snapshot, namespace: &str, pods: impl Iterator<Item = &'a PodSpec>) -> Vec<Object> {
     let references = pods.flat_map(squall_objects::pod_references);
     let references = references.filter(|it| it.kind == Kind::ConfigMap && it.name != ROOT_CA);
-    let names: std::collections::BTreeSet<&str> = references.map(|it| it.name).collect();
+    let names: BTreeSet<&str> = references.map(|it| it.name).collect();
     let config_maps = names.into_iter().filter_map(|name| snapshot.get(Kind::ConfigMap, namespace, name));
     config_maps.map(|map| Object::live(Kind::ConfigMap, map.to_json())).collect()
 }

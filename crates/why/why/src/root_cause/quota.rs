@@ -6,7 +6,7 @@ use serde_json::json;
 use squall_api::Kind;
 use squall_api::core::v1::{PodSpec, ResourceQuota};
 use squall_api::kinds::is_pod_terminal;
-use squall_api::kinds::pod_spec::{pod_limits, pod_requests};
+use squall_api::kinds::pod_spec::{pod_limits, pod_requests, spec_during_resize};
 use squall_api::quantity::{self, Milli};
 use squall_api::resource::Quantity;
 
@@ -108,7 +108,7 @@ fn lines(workload: &Workload<'_>, quota: &ResourceQuota, rejection: &str) -> Vec
         let own = workload
             .pods()
             .filter(|pod| !is_pod_terminal(pod))
-            .filter_map(|pod| usage(&pod.spec, &resource))
+            .filter_map(|pod| usage(spec_during_resize(pod).as_ref().unwrap_or(&pod.spec), &resource))
             .fold(Milli(0), Milli::plus);
         Some(Line { used: used.get(&resource).copied().unwrap_or_default(), resource, hard, each, own })
     };

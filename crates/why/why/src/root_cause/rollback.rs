@@ -37,6 +37,11 @@ impl Workload<'_> {
         best.max_by_key(|revision| (revision.ready_pods, revision.number)).filter(|best| best.ready_pods > 0 || !works)
     }
 
+    /// Like [`Self::previous`], but returns an earlier revision even if it is no candidate for a rollback.
+    pub fn preceding(&self) -> Option<Revision> {
+        self.earlier_revisions().into_iter().max_by_key(|revision| (revision.ready_pods, revision.number))
+    }
+
     /// Returns a container as it was in the [previous](Self::previous) revision.
     pub fn previous_container(&self, name: &str) -> Option<Container> {
         container(&self.previous()?.template.spec, name).cloned()

@@ -6,119 +6,126 @@ use std::collections::BTreeSet;
 use serde_json::{Value, json};
 use squall_api::core::v1::Service;
 use squall_api::kinds::is_pod_ready;
-use squall_api::{Kind, Object, spelling};
-use squall_collections::Order;
-use squall_edge::routes::{self, Backend, BackendPort, Rule};
+use squall_api::{Kind, Object};
+use squall_edge::routes::{Backend, BackendPort, Rule};
+use squall_edge::rule_table::Entry;
 use squall_edge::{ProfileName, Refusal};
 use squall_workload::content::routes::{GATEWAY_GROUP, ReferenceGrant};
 use squall_workload::listeners::{entry_points, ingress_class, shadows};
 use squall_workload::service_ports;
 
+use super::endpoints::Endpoints;
+use super::route_table::Routes;
 use super::typo::similar_object;
 use super::{edge, entrance, gateway, literal_path, logged_errors, reference, service, wait};
-use crate::finding::{Finding, Outlook};
+use crate::finding::{Finding, Link, Loss, Outlook};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_service};
-use crate::text::{items, listed, printable};
-use crate::url::Url;
-use crate::walk::{Edge, Need};
+use crate::text::{items, listed};
+use crate::walk::{Edge, Need, Requests};
 
-pub fn is_route(kind: Kind) -> bool {
-    matches!(
-        (kind.info().group, kind.info().kind),
-        ("networking.k8s.io", "Ingress") | (GATEWAY_GROUP, "HTTPRoute" | "GRPCRoute")
-    )
-}
+/// The index of the diagnosed route among its [`Routes`].
+const OWN: usize = 0;
 
-/// Returns the routes of a namespace, or of all namespaces if `namespace` is empty.
-pub fn all<'a>(snapshot: &'a Snapshot, namespace: &str) -> Vec<&'a Object> {
-    kinds(snapshot).filter_map(|kind| snapshot.list(kind, namespace)).flatten().collect()
-}
-
-fn kinds(snapshot: &Snapshot) -> impl Iterator<Item = Kind> {
-    let custom = snapshot.custom_kinds().iter().map(|served| served.kind);
-    Kind::from_user_name("ingresses").into_iter().chain(custom.filter(|kind| is_route(*kind)))
-}
-
-/// Returns the route that gets a request for `url`. Searches all namespaces, or `namespace` if the user may read no
-/// others. The error says what comes closest.
-pub fn serving<'a>(snapshot: &'a Snapshot, namespace: &str, url: &Url) -> Result<&'a Object, String> {
-    let mut routes: Vec<&Object> = kinds(snapshot).flat_map(|kind| snapshot.labeled(kind, namespace, "")).collect();
-    // Of two equally specific rules, the older wins.
-    routes.order_by_key(|route| route.meta().creation_timestamp.seconds);
-    let table = routes.into_iter().flat_map(|route| rules(snapshot, route).into_iter().map(move |rule| (route, rule)));
-    let table: Vec<(&Object, Rule)> = table.filter(|(_, rule)| rule.canary.is_none()).collect();
-    if let Some(index) = Rule::route_get(table.iter().map(|(_, rule)| rule), &url.host, &url.target) {
-        return Ok(table[index].0);
-    }
-    let of_host = table.iter().filter(|(_, rule)| rule.host == url.host);
-    let paths: Vec<String> = of_host
-        .filter_map(|(route, rule)| Some(format!("{} ({})", rule.sample_path.as_ref()?, Target::from(*route))))
-        .collect();
-    let hint = match spelling::nearest(&url.host, table.iter().map(|(_, rule)| rule.host.as_str())) {
-        _ if !paths.is_empty() => format!("; this host has rules for {}", paths.join(", ")),
-        Some(host) => format!("; did you mean {host}?"),
-        None => String::new(),
+/// Diagnoses some or all `requests` of a route. `own` is the diagnosis from the route's status.
+pub fn diagnose(snapshot: &Snapshot, object: &Object, requests: &Requests, own: Option<Finding>) -> Finding {
+    let route = Route::new(snapshot, object);
+    // Other routes can take a share of the requests. Reading them for each of many routes would take quadratic time.
+    let is_alone = snapshot.is_survey() || matches!(requests, Requests::To(_));
+    let others = if is_alone { &[] } else { snapshot.labeled(object.kind(), &object.meta().namespace, "") };
+    let others = others.iter().filter(|other| other.meta().uid != object.meta().uid);
+    let routes = Routes::new(snapshot, [object].into_iter().chain(others).collect());
+    let url = if let Requests::For(url) = requests { Some(url) } else { None };
+    let mut matching = url.into_iter().flat_map(|url| routes.table.matching_get(&url.host, &url.target));
+    let entries: Vec<&Entry> = match matching.find(|entry| entry.route == OWN) {
+        Some(entry) => vec![entry],
+        None => routes.table.entries().iter().filter(|entry| entry.route == OWN).collect(),
     };
-    Err(printable(&format!("no Ingress, HTTPRoute or GRPCRoute matches {url}{hint}")))
-}
-
-/// Returns the rules of a route. A route without host names has those of its Gateways' listeners.
-pub fn rules(snapshot: &Snapshot, route: &Object) -> Vec<Rule> {
-    let rules = routes::parse(&route.to_json(), &route.meta().namespace);
-    let inherits_hosts = rules.iter().all(|rule| rule.host.is_empty());
-    let hosts = if inherits_hosts { gateway::listener_hosts(snapshot, route) } else { BTreeSet::new() };
-    if hosts.is_empty() {
-        return rules;
-    }
-    let mut inherited = Vec::new();
-    for mut rule in rules {
-        for host in &hosts {
-            rule.host.clone_from(host);
-            inherited.push(rule.clone());
-        }
-    }
-    inherited
-}
-
-/// Diagnoses the requests of a route, or only those for `url`. `own` is the diagnosis from the route's status.
-pub fn diagnose(snapshot: &Snapshot, object: &Object, url: Option<&Url>, own: Option<Finding>) -> Finding {
-    let route = Route { snapshot, object, json: object.to_json(), classes: entrance::classes(snapshot, object) };
-    let mut rules = rules(snapshot, object);
-    if let Some(index) = url.and_then(|url| Rule::route_get(rules.iter(), &url.host, &url.target)) {
-        rules = vec![rules.swap_remove(index)];
-    }
+    let rules: Vec<Rule> = entries.iter().map(|entry| entry.rule.clone()).collect();
     let edge = edge::of_route(snapshot, object, route.profile());
     let mut hosts: BTreeSet<&str> = rules.iter().map(|rule| url.map_or(&*rule.host, |url| &url.host)).collect();
     hosts.extend(rules.is_empty().then_some(""));
-    let mut problems = Vec::from_iter(entrance::blocker(snapshot, object, &hosts, &edge));
+
+    let blocker = entrance::blocker(snapshot, object, &hosts, &edge);
+    let mut problems = Vec::from_iter(blocker.or_else(|| gateway::other_listener(snapshot, object, url?)));
     problems.extend(literal_path::find(snapshot, object, &route.classes, &rules));
-    let (mut services, mut doubts, mut seen) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
-    for (rule, backend) in rules.iter().flat_map(|rule| rule.backends.iter().map(move |backend| (rule, backend))) {
-        // With the AWS Load Balancer Controller, this port name marks an action instead of a Service.
-        let is_action = matches!(&backend.port, BackendPort::Name(name) if name == "use-annotation");
-        if backend.weight == 0 || is_action || !seen.insert(&backend.pointer) {
-            continue;
-        }
-        let found = route.follow(backend, &edge);
-        if found.outlook == Outlook::Complete {
-            if services.insert(Target::new(Kind::Service, &backend.namespace, &backend.service)) {
-                doubts.extend(found.other_causes);
-            }
-        } else {
-            let sample = || format!("{}{}", rule.host, rule.sample_path.as_deref().unwrap_or_default());
-            problems.push(found.so(object, format!("needs that to serve {}", url.map_or_else(sample, Url::to_string))));
-        }
+    let mut backends = Backends::default();
+    for entry in &entries {
+        let loss = backends.follow(&route, &routes, entry, requests, &edge);
+        backends.loss = backends.loss.plus(loss.times(1.0 / entries.len() as f64));
     }
     let mut own = own.and_then(Finding::unless_complete);
     let unpublished = own.take_if(|own| own.reason == Reason::Address && route.may_work_without_address(&edge));
-    let finding = wait::worst(problems.into_iter().chain(own).chain(entrance::unhealthy_backends(object)))
-        .unwrap_or_else(|| route.unblocked(&edge, &hosts, &services));
+    // The health checks of a load balancer cover all Services of the route.
+    let unhealthy = entrance::unhealthy_backends(object).filter(|_| !matches!(requests, Requests::To(_)));
+    let loss = unhealthy.iter().fold(backends.loss, |loss, unhealthy| loss.plus(unhealthy.loss));
+    let finding = wait::worst(problems.into_iter().chain(backends.problems).chain(own).chain(unhealthy))
+        .unwrap_or_else(|| route.unblocked(&edge, &hosts, &backends.working));
     let mut finding =
-        finding.also(entrance::missing_class(snapshot, object)).also(unpublished).also(route.rival(&rules));
-    finding.other_causes.extend(doubts);
-    finding.also(entrance::missing_certificate(snapshot, object)).external()
+        finding.also(entrance::missing_class(snapshot, object)).also(unpublished).also(route.rival(&routes, &rules));
+    finding.other_causes.extend(backends.doubts);
+    Finding { loss, ..finding.also(entrance::missing_certificate(snapshot, object)).external() }
+}
+
+/// What was found behind the rules of a route.
+#[derive(Default)]
+struct Backends {
+    problems: Vec<Finding>,
+    doubts: Vec<Link>,
+    /// The Services without a problem.
+    working: BTreeSet<Target>,
+    /// The average loss of the rules.
+    loss: Loss,
+    /// The references that have been reported, each as the index of its route and its JSON pointer.
+    seen: BTreeSet<(usize, String)>,
+}
+
+impl Backends {
+    /// Follows the backends of one rule, and returns the loss of that rule.
+    fn follow(
+        &mut self,
+        own: &Route<'_>,
+        routes: &Routes<'_>,
+        entry: &Entry,
+        requests: &Requests,
+        edge: &Edge,
+    ) -> Loss {
+        let path = match requests {
+            Requests::For(url) => url.to_string(),
+            Requests::All | Requests::To(_) => {
+                format!("{}{}", entry.rule.host, entry.rule.sample_path.as_deref().unwrap_or_default())
+            }
+        };
+        let total: f64 = entry.shares.iter().map(|share| f64::from(share.backend.weight)).sum();
+        if total == 0.0 && !entry.shares.is_empty() {
+            let message = format!("gives every backend for {path} the weight 0");
+            self.problems.push(Finding::stuck(Reason::Route, own.object, message).advise("raise one of the weights"));
+        }
+        let mut loss = Loss::default();
+        for share in entry.shares.iter().filter(|share| share.backend.weight > 0) {
+            let backend = &share.backend;
+            let service = Target::new(Kind::Service, &backend.namespace, &backend.service);
+            if matches!(requests, Requests::To(services) if !services.contains(&service)) {
+                continue;
+            }
+            let canary = (share.route != OWN).then(|| Route::new(own.snapshot, routes.objects[share.route]));
+            let found = canary.as_ref().unwrap_or(own).follow(backend, edge);
+            let fraction = f64::from(backend.weight) / total;
+            loss = loss.plus(found.loss.times(fraction));
+            if !self.seen.insert((share.route, backend.pointer.clone())) {
+                continue;
+            }
+            if found.outlook != Outlook::Complete {
+                let part = if fraction < 1.0 { format!("{:.0}% of ", fraction * 100.0) } else { String::new() };
+                let by = canary.map(|it| format!(", which {} diverts", Target::from(it.object))).unwrap_or_default();
+                self.problems.push(found.so(own.object, format!("needs that to serve {part}{path}{by}")));
+            } else if self.working.insert(service) {
+                self.doubts.extend(found.other_causes);
+            }
+        }
+        loss
+    }
 }
 
 struct Route<'a> {
@@ -129,7 +136,11 @@ struct Route<'a> {
     classes: Vec<Value>,
 }
 
-impl Route<'_> {
+impl<'a> Route<'a> {
+    fn new(snapshot: &'a Snapshot, object: &'a Object) -> Self {
+        Self { snapshot, object, json: object.to_json(), classes: entrance::classes(snapshot, object) }
+    }
+
     fn profile(&self) -> Option<ProfileName> {
         squall_edge::detect(Some(&self.json), &Value::Null, &Vec::from_iter(&self.classes))?.profile
     }
@@ -146,8 +157,7 @@ impl Route<'_> {
         let snapshot = self.snapshot;
         let complete = |unexamined: &str| {
             let names = if services.is_empty() { "no Service".to_owned() } else { listed(services, ", ") };
-            let limits = format!("{unexamined}DNS, TLS and the app's responses were not examined");
-            Finding::complete(self.object, format!("leads to {names}, and no object blocks that path; {limits}"))
+            Finding::complete(self.object, format!("leads to {names}, and no object blocks that path{unexamined}"))
         };
         if snapshot.is_survey() {
             return complete("");
@@ -156,35 +166,31 @@ impl Route<'_> {
             edge.labels.is_empty() && !self.object.kind().is_custom() && ingress_class(&self.json).is_empty();
         let controllers = edge::pods(snapshot, &if has_no_class { edge::of_any_class() } else { edge.clone() });
         if controllers.is_empty() {
-            return complete("no pod of its controller was found, so its health checks and timeouts, ");
+            return complete("; its controller was not examined, because no pod of it was found");
         }
         let mut names: BTreeSet<String> = hosts.iter().map(ToString::to_string).collect();
         for service in services.iter().filter_map(|it| as_service(snapshot.find(it)??)) {
-            let pods = service::endpoints(snapshot, service).unwrap_or_default();
+            let pods = Endpoints::of(snapshot, service).map(|endpoints| endpoints.pods()).unwrap_or_default();
             names.extend(pods.iter().filter(|pod| !pod.spec.host_network).map(|pod| pod.status.pod_ip.clone()));
             // This is how the access log of ingress-nginx names a backend.
             let ports = service.spec.ports.iter().flat_map(|port| [port.port.to_string(), port.name.clone()]);
             names.extend(ports.map(|port| format!("{}-{}-{port}", service.metadata.namespace, service.metadata.name)));
         }
         let errors = logged_errors::of_controller(snapshot, &controllers, self.object, &names);
-        errors.cause.unwrap_or_else(|| complete("no request was sent, so ")).also(errors.doubt)
+        errors.cause.unwrap_or_else(|| complete("")).also(errors.doubt)
     }
 
     /// Finds another route that sends the same requests to another Service.
-    fn rival(&self, own: &[Rule]) -> Option<Finding> {
-        let (snapshot, meta) = (self.snapshot, self.object.meta());
-        let routes = (!snapshot.is_survey()).then(|| snapshot.labeled(self.object.kind(), &meta.namespace, ""))?;
-        let entries = entry_points(&self.json, &meta.namespace);
-        let mut others = routes
-            .iter()
-            .filter(|it| it.meta().uid != meta.uid && entry_points(&it.to_json(), &it.meta().namespace) == entries);
-        others.find_map(|other| {
-            let rule = rules(snapshot, other).into_iter().find(|rule| {
-                rule.canary.is_none() && own.iter().any(|own| own.canary.is_none() && shadows(rule, own))
-            })?;
-            let (namespace, path) = (&other.meta().namespace, rule.sample_path.unwrap_or_default());
+    fn rival(&self, routes: &Routes<'_>, own: &[Rule]) -> Option<Finding> {
+        let entry_points_of_own = entry_points(&self.json, &self.object.meta().namespace);
+        let others = routes.table.entries().iter().filter(|it| it.route != OWN && it.rule.canary.is_none());
+        let mut rivals = others.filter(|it| own.iter().any(|own| own.canary.is_none() && shadows(&it.rule, own)));
+        rivals.find_map(|Entry { route, rule, .. }| {
+            let other = routes.objects[*route];
+            let (namespace, path) = (&other.meta().namespace, rule.sample_path.as_deref().unwrap_or_default());
             let message = format!("in namespace {namespace} also matches {}{path}, and sends it elsewhere", rule.host);
-            Some(Finding::progressing(Reason::Route, other, message))
+            (entry_points(&other.to_json(), namespace) == entry_points_of_own)
+                .then(|| Finding::progressing(Reason::Route, other, message))
         })
     }
 
@@ -192,29 +198,28 @@ impl Route<'_> {
         let target = Target::new(Kind::Service, &backend.namespace, &backend.service);
         let (object, service) = match self.snapshot.find(&target) {
             Some(Some(object @ Object::Service(service))) => (object, service),
-            Some(_) => return self.missing_service(backend, target),
+            Some(_) => return self.missing_service(backend, target).failing(1.0),
             None => return Finding::progressing(Reason::Unreadable, target, "could not be read"),
         };
         if let Some(finding) = self.missing_grant(backend, object).or_else(|| self.refusal(backend, object)) {
-            return finding;
+            return finding.failing(1.0);
         }
         let written = match &backend.port {
             BackendPort::Number(number) => number.to_string(),
             BackendPort::Name(name) => name.clone(),
             BackendPort::Unset => "that the route names".to_owned(),
         };
-        // ingress-nginx also accepts the `targetPort` of a Service port.
-        let may_be_nginx =
-            !self.object.kind().is_custom() && self.profile().is_none_or(|it| it == ProfileName::IngressNginx);
-        let ports = &service.spec.ports;
-        let by_target = || ports.iter().find(|port| may_be_nginx && port.target_port.to_string() == written);
-        match ports.iter().find(|port| service_ports::is_named(port, &backend.port)).or_else(by_target) {
+        // If the controller is unknown, assume the most lenient one for the kind of route.
+        let assumed = if self.object.kind().is_custom() { ProfileName::Envoy } else { ProfileName::IngressNginx };
+        let port = backend.port.find(service, self.profile().unwrap_or(assumed));
+        match port.filter(|_| backend.port != BackendPort::Unset) {
             Some(port) => wait::on(self.snapshot, object, Need::Backend(port.port, edge.clone())),
-            None if service.spec.r#type == "ExternalName" || ports.is_empty() => {
-                wait::on(self.snapshot, object, Need::Requests(None))
+            None if service.spec.r#type == "ExternalName" || service.spec.ports.is_empty() => {
+                wait::on(self.snapshot, object, Need::Requests(Requests::All))
             }
             None => Finding { reason: Reason::Route, ..service::missing_port(service, &written) }
-                .remedies(self.correct_port(backend, service)),
+                .remedies(self.correct_port(backend, service))
+                .failing(1.0),
         }
     }
 

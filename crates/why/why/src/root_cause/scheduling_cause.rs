@@ -218,7 +218,7 @@ fn lacks_resource(workload: &Workload<'_>, fit: &Fit<'_>, node: &Node, resource:
     };
     let message = format!("{state}, and the pod requests {}", format(request));
     let on_node = fit.cluster.pods.iter().filter(|pod| pod.spec.node_name == name && request <= total);
-    let holders = on_node.filter_map(|pod| Some((*pod, *fit::requests(&pod.spec).get(resource)?)));
+    let holders = on_node.filter_map(|pod| Some((*pod, *fit::held(pod, &fit.requests).get(resource)?)));
     let frees_enough = |pod: &Pod, amount| {
         pod.metadata.deletion_timestamp.is_some() && fit.free(node, resource).plus(amount) >= request
     };

@@ -5,6 +5,7 @@ use squall_api::core::v1::{ContainerPort, Pod, Service, ServicePort};
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::labels::{Labels, Selector};
 use squall_api::{Kind, Object};
+use squall_endpoints::members::find_port;
 use squall_workload::selection::{has_typo, name_stem};
 use squall_workload::service_ports;
 
@@ -14,7 +15,6 @@ use crate::finding::Finding;
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::snapshot::{Snapshot, as_service};
-use crate::status::is_working;
 use crate::text::string;
 use crate::walk::Need;
 
@@ -58,13 +58,6 @@ pub fn pods<'a>(snapshot: &'a Snapshot, service: &Service) -> Option<Vec<&'a Pod
     Some(pods.into_iter().filter(|pod| is_pod_active(pod)).collect())
 }
 
-/// Returns the pods to which a Service forwards requests.
-pub fn endpoints<'a>(snapshot: &'a Snapshot, service: &Service) -> Option<Vec<&'a Pod>> {
-    let mut pods = pods(snapshot, service)?;
-    pods.retain(|pod| is_pod_ready(pod) || (service.spec.publish_not_ready_addresses && is_working(pod)));
-    Some(pods)
-}
-
 /// Returns the Services of a namespace that select pods with these labels.
 pub fn selecting<'a>(snapshot: &'a Snapshot, namespace: &str, labels: &Labels) -> impl Iterator<Item = &'a Service> {
     snapshot.all("services", namespace).into_iter().filter_map(as_service).filter(move |it| selects(it, labels))
@@ -81,7 +74,7 @@ pub fn without_endpoints(snapshot: &Snapshot, service: &Service) -> Option<Findi
     if let Some(cause) = cause {
         return Some(cause.so(Target::of(service), "has no ready endpoint").external());
     }
-    let meant = intended_workload(service, &workloads);
+    let meant = intended_workload(service, &workloads).filter(|it| !selector.matches(&pod_labels(it)));
     let hint =
         meant.map(|it| format!(", and the pods of {} have {}", Target::from(it), Selector::from_map(&pod_labels(it))));
     let message = format!("has no endpoint: no pod matches its selector {selector}{}", hint.unwrap_or_default());
@@ -134,27 +127,32 @@ fn select(snapshot: &Snapshot, service: &Service, workload: &Object) -> Option<R
         .then(|| remedy.but("first make sure that the Service is meant for these pods"))
 }
 
+/// Returns the port of a Service with this number. If several protocols share the number, that is the TCP port.
+pub fn port(service: &Service, number: i32) -> Option<&ServicePort> {
+    service.spec.ports.iter().filter(|port| port.port == number).min_by_key(|port| port.protocol != "TCP")
+}
+
 /// Resolves the Service's `port` to the target port on `pod`.
 pub fn target_port(service: &Service, pod: &Pod, port: i32) -> Option<i32> {
     if service.spec.cluster_ip == "None" {
         return Some(port);
     }
-    let target = &service.spec.ports.iter().find(|own| own.port == port)?.target_port;
-    service_ports::resolve(&pod.spec, target)
+    find_port(self::port(service, port)?, pod)
 }
 
 fn wrong_port(snapshot: &Snapshot, service: &Service, port: i32) -> Option<Finding> {
     let pods = pods(snapshot, service).filter(|_| service.spec.cluster_ip != "None")?;
-    match service.spec.ports.iter().find(|own| own.port == port) {
+    match self::port(service, port) {
         Some(own) => unknown_port_name(snapshot, service, own, &pods),
         None => Some(missing_port(service, &port.to_string())),
     }
 }
 
 pub fn missing_port(service: &Service, port: &str) -> Finding {
-    let ports = service.spec.ports.iter().map(|own| match own.name.as_str() {
-        "" => own.port.to_string(),
-        name => format!("{} ({name})", own.port),
+    let ports = service.spec.ports.iter().map(|own| {
+        let protocol = if own.protocol == "TCP" { String::new() } else { format!("/{}", own.protocol) };
+        let name = if own.name.is_empty() { String::new() } else { format!(" ({})", own.name) };
+        format!("{}{protocol}{name}", own.port)
     });
     let message = format!("has no port {port}, only {}", Vec::from_iter(ports).join(", "));
     Finding::stuck(Reason::Service, Target::of(service), message)
@@ -164,17 +162,18 @@ pub fn missing_port(service: &Service, port: &str) -> Finding {
 
 /// Diagnoses a named `targetPort` that none of `pods` declares. Such a port has no endpoints.
 pub fn unknown_port_name(snapshot: &Snapshot, service: &Service, port: &ServicePort, pods: &[&Pod]) -> Option<Finding> {
-    let pod = pods
-        .first()
-        .filter(|_| pods.iter().all(|pod| service_ports::resolve(&pod.spec, &port.target_port).is_none()))?;
+    let pod = pods.first().filter(|_| pods.iter().all(|pod| find_port(port, pod).is_none()))?;
+    let has_other_protocol = service_ports::resolve(&pod.spec, &port.target_port).is_some();
+    let protocol = if has_other_protocol { format!("{} ", port.protocol) } else { String::new() };
     let message = format!(
-        "has no endpoint for port {}: no container of {} has a port named {}",
+        "has no endpoint for port {}: no container of {} has a {protocol}port named {}",
         port.port,
         Target::of(*pod),
         port.target_port
     );
-    let finding = Finding::stuck(Reason::Service, Target::of(service), message)
-        .remedies(unused_port(snapshot, pod).and_then(|meant| retarget(service, port, meant)));
+    let finding = Finding::stuck(Reason::Service, Target::of(service), message).remedies(
+        unused_port(snapshot, pod).filter(|_| !has_other_protocol).and_then(|it| retarget(service, port, it)),
+    );
     Some(finding.advise("correct the targetPort, or give that name to the port on which the app listens").external())
 }
 

@@ -9,8 +9,8 @@ use squall_api::policy::v1::PodDisruptionBudget;
 
 use super::reference::{self, is_remote};
 use super::wait::{self, MAX_FOLLOWED};
-use super::workload::count;
-use super::{conditions, flux};
+use super::workload::{Controller, Workload, count};
+use super::{conditions, flux, lease, pod};
 use crate::finding::{Finding, Outlook};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
@@ -20,7 +20,22 @@ use crate::walk::Need;
 
 /// In a status, these phrases mean that the object waits for another object.
 const WAITS: [&str; 6] = ["not ready", "notready", "waiting", "not found", "in progress", "health check"];
-const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
+pub const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
+
+/// Diagnoses a workload whose status says that it is complete, although it has too few ready pods.
+pub fn of_workload(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
+    let workload = Workload::of(snapshot, object)?;
+    snapshot.note_examined(workload.pods().map(Target::of));
+    let ready = count(workload.active_pods().filter(|pod| is_pod_ready(pod)));
+    if ready >= workload.desired || matches!(workload.controller, Controller::Other) {
+        return None;
+    }
+    let (claimed, actual) = (counted(workload.desired, "available pod"), counted(ready, "ready pod"));
+    let message = format!("has an outdated status: it reports {claimed}, but has {actual}");
+    let finding = Finding::progressing(Reason::Controller, object, message).advise(CHECK_CONTROLLER);
+    let unready = workload.worst_new_pod().map(|pod| pod::diagnose(&workload, pod));
+    Some(finding.because(lease::expired(snapshot, workload.pods())).also(unready).external())
+}
 
 /// Diagnoses a custom object whose status `message` says that it waits for objects that are already ready.
 pub fn of_custom(snapshot: &Snapshot, object: &Object, message: &str) -> Option<Finding> {

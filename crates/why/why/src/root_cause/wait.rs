@@ -55,7 +55,11 @@ pub fn related(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
 /// `other_causes`.
 pub fn worst(blockers: impl IntoIterator<Item = Finding>) -> Option<Finding> {
     let mut blockers: Vec<Finding> = blockers.into_iter().collect();
-    blockers.order_by_key(|found| Reverse((found.is_fault(), found.outlook == Outlook::Stuck)));
+    blockers.order_by_key(|found| {
+        // A deliberate hold, such as a pause, ranks between a failure and a normal wait.
+        let is_failure = found.is_fault() && found.outlook != Outlook::NeedsPerson;
+        Reverse((found.outlook == Outlook::Stuck, is_failure, found.is_fault()))
+    });
     let mut blockers = blockers.into_iter();
     let mut worst = blockers.next()?;
     let causes = |other: Finding| {

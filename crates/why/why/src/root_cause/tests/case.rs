@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 use squall_api::kinds::CustomName;
-use squall_api::labels::Selector;
 use squall_api::{Kind, Object, manifest};
 
-use crate::snapshot::{LogSpan, Query, Response, ServedKind, Snapshot};
+use crate::root_cause::{endpoints, service};
+use crate::snapshot::{LogSpan, Query, Response, ServedKind, Snapshot, as_pod, as_service};
 use crate::text::{items, string};
-use crate::walk::Need;
+use crate::walk::{Need, Requests};
 use crate::{Diagnosis, Log, Target, Unread, Url};
 
 const START: &str = "2026-01-01T00:00:00Z";
@@ -40,7 +40,14 @@ impl Case {
                 "reason": reason, "lastTimestamp": START, "message": message}));
         }
         objects.extend_from_slice(items(&case["objects"]));
-        Self { json: case.clone(), objects: objects.iter().map(object).collect() }
+        for (index, pod) in objects.iter_mut().enumerate().filter(|(_, object)| object["kind"] == "Pod") {
+            *pod = merged(json!({"status": {"podIP": format!("10.9.0.{index}")}}), pod);
+        }
+        let mut objects: Vec<Object> = objects.iter().map(object).collect();
+        if objects.iter().all(|object| object.kind() != Kind::EndpointSlice) {
+            objects.extend(slices(&objects));
+        }
+        Self { json: case.clone(), objects }
     }
 
     pub fn name(&self) -> &str {
@@ -49,17 +56,26 @@ impl Case {
 
     /// Returns the diagnosis, and the queries that it needed.
     pub fn diagnose(&self) -> (Diagnosis, Vec<Query>) {
+        self.analyze(|snapshot| {
+            let url = Url::parse(string(&self.json["url"]));
+            let route = url.as_ref().and_then(|url| crate::root_cause::route_serving(snapshot, "shop", url).ok());
+            let requests = url.map_or(Requests::All, Requests::For);
+            let need = if self.json["wait"] == true { Need::Completion } else { Need::Requests(requests) };
+            let diagnosis = crate::root_cause::diagnose_named(snapshot, route.unwrap_or(&self.objects[0]), &need);
+            Diagnosis { unread: snapshot.unread(), ..diagnosis }
+        })
+    }
+
+    /// Repeats an analysis until it has all its objects. Returns its result, and the queries that it needed.
+    pub fn analyze<T>(&self, analyze: impl Fn(&Snapshot) -> T) -> (T, Vec<Query>) {
         let now = squall_api::timing::shifted(START.parse().unwrap(), self.json["age"].as_i64().unwrap_or(700));
         let mut snapshot = Snapshot::of(&self.objects[0], now);
         let mut sent = Vec::new();
         loop {
-            let url = Url::parse(string(&self.json["url"]));
-            let route = url.as_ref().and_then(|url| crate::root_cause::route_serving(&snapshot, "shop", url).ok());
-            let need = if self.json["wait"] == true { Need::Completion } else { Need::Requests(url) };
-            let diagnosis = crate::root_cause::diagnose_named(&snapshot, route.unwrap_or(&self.objects[0]), &need);
+            let result = analyze(&snapshot);
             let queries = std::mem::take(&mut *snapshot.unanswered());
             if queries.is_empty() {
-                return (Diagnosis { unread: snapshot.unread(), ..diagnosis }, sent);
+                return (result, sent);
             }
             for query in queries {
                 snapshot.insert(query.clone(), self.answer(&query));
@@ -76,19 +92,7 @@ impl Case {
             {
                 Response::Failed(Unread { what: kind.info().plural_group(), reason: "forbidden".to_owned() })
             }
-            Query::Get(target) => Response::objects(all.filter(|object| Target::from(object) == *target).collect()),
-            Query::List { kind, labels, fields, .. } => {
-                let selector = Selector::parse(labels).unwrap();
-                let has_field = |object: &Object| {
-                    fields.split_once('=').is_none_or(|(field, value)| object.selectable(field).unwrap() == value)
-                };
-                Response::objects(
-                    all.filter(|object| {
-                        object.kind() == *kind && selector.matches(&object.meta().labels) && has_field(object)
-                    })
-                    .collect(),
-                )
-            }
+            Query::Get(_) | Query::List { .. } => Response::objects(all.filter(|it| query.selects(it)).collect()),
             Query::Log { pod, container, span } => {
                 let lines = string(self.json["log"].get(&pod.name).unwrap_or(&self.json["log"]))
                     .lines()
@@ -183,6 +187,21 @@ fn workload(case: &Value) -> Vec<Value> {
     });
     objects.extend(unscheduled.or(scheduled).map(|pod| merged(pod, &case["pod"])));
     objects
+}
+
+/// Returns the EndpointSlices that a working controller writes for the Services among `objects`.
+fn slices(objects: &[Object]) -> Vec<Object> {
+    let mut slices = Vec::new();
+    for service in objects.iter().filter_map(as_service) {
+        let pods = objects.iter().filter_map(as_pod).filter(|pod| service::selects(service, &pod.metadata.labels));
+        for (index, mut slice) in endpoints::expected_slices(service, &Vec::from_iter(pods)).into_iter().enumerate() {
+            slice.metadata.name = format!("{}-{index}", service.metadata.name);
+            slice.metadata.namespace.clone_from(&service.metadata.namespace);
+            slice.metadata.labels.insert(squall_endpoints::SERVICE_NAME_LABEL.into(), service.metadata.name.clone());
+            slices.push(slice.into());
+        }
+    }
+    slices
 }
 
 fn object(json: &Value) -> Object {

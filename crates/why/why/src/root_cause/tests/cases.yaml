@@ -11,6 +11,8 @@
 # custom            an object to diagnose instead of the workload
 # url, wait         a URL to diagnose instead, and whether to diagnose as `--wait` does
 # forbidden         a resource that may not be read
+#
+# Unless a case has an EndpointSlice, its Services get the slices that follow from its pods.
 cases:
 - name: host port
   both: &port {container: {ports: [{containerPort: 80, hostPort: 80}]}}
@@ -379,6 +381,8 @@ cases:
   custom: *release
   kind: StatefulSet
   workload: {metadata: {annotations: {meta.helm.sh/release-name: shop}}, status: {availableReplicas: 2, updatedReplicas: 2, currentRevision: new}}
+  container: {}
+  pod: {status: {conditions: [{type: Ready, status: "True"}]}}
   objects: *pending
 - name: uninstallation that deleted nothing
   custom: *release
@@ -828,6 +832,127 @@ cases:
   both: *serving
   objects: [*front, {kind: Service, metadata: *proxy, spec: {selector: {app: proxy}, ports: [{port: 443}]}, status: *published}]
 - {name: ready pod that logs an error, custom: *front, both: *serving, log: "ERROR the pool is exhausted\nGET /error 200"}
+
+# Every endpoint and revision counts.
+- name: one revision on another port
+  custom: &to-8080 {kind: Service, metadata: {name: front}, spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}}
+  old: *serving
+  new: &moved {container: {ports: [{name: http, containerPort: 9090}]}}
+  container: {}
+  pod: &ready-pod {status: *is-ready}
+- {name: one revision without the named port, custom: *front, old: *serving, new: *renamed, container: {}, pod: *ready-pod}
+- name: one revision whose setting moves its port
+  custom: *to-8080
+  old: &set-8080 {container: {ports: *http, env: [{name: HTTP_PORT, value: "8080"}]}}
+  new: &set-9090 {container: {ports: *http, env: [{name: HTTP_PORT, value: "9090"}]}}
+  container: {}
+  pod: *ready-pod
+- {name: setting for another port, custom: *to-8080, both: &port-9090 {container: {ports: *http, args: [--port=9090]}}}
+- {name: setting for another port that the log confirms, custom: *to-8080, both: *port-9090, oldPod: *logging, log: Listening on port 9090}
+- name: one revision with a blocked call
+  custom: *front
+  old: *serving
+  new: *calling
+  container: {}
+  pod: *ready-pod
+  objects: &closed-cart
+  - *cart
+  - {kind: Pod, metadata: {name: cart-0, labels: {app: cart}}, spec: {nodeName: b}, status: *is-ready}
+  - {kind: NetworkPolicy, metadata: {name: cart}, spec: {podSelector: {matchLabels: {app: cart}}}}
+- name: unready pod among the endpoints
+  custom: {kind: Service, metadata: {name: front}, spec: {publishNotReadyAddresses: true, selector: {app: web}, ports: [{port: 80}]}}
+  container: *crashing
+- {name: UDP port for a web server, custom: &udp {kind: Service, metadata: {name: front}, spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080, protocol: UDP}]}}, both: *serving}
+- {name: UDP port for a UDP server, custom: *udp, both: &on-udp {container: {ports: [{name: http, containerPort: 8080, protocol: UDP}]}}}
+- {name: route to a UDP port, custom: *ingress, both: *on-udp, objects: [*udp]}
+- {name: named port with another protocol, custom: *front, both: *on-udp}
+- {name: node without a local endpoint, custom: &local {kind: Service, metadata: {name: front}, spec: {internalTrafficPolicy: Local, selector: {app: web}, ports: [{port: 80}]}}}
+- {name: reserved node without a local endpoint, custom: *local, nodes: *one-worker}
+- {name: route past a local traffic policy, custom: *ingress, objects: [*local]}
+- {name: local node port, custom: {kind: Service, metadata: {name: front}, spec: {type: NodePort, externalTrafficPolicy: Local, selector: {app: web}, ports: [{port: 80, nodePort: 30080}]}}}
+- name: own slice with another port name
+  custom: {kind: Service, metadata: {name: front}, spec: {ports: [{name: http, port: 80}]}}
+  objects: [{kind: EndpointSlice, metadata: &of-front {name: front, labels: {kubernetes.io/service-name: front}}, ports: [{port: 80}], endpoints: [{addresses: [192.0.2.7]}]}]
+- {name: path without access to slices, custom: *to-3000, both: *serving, forbidden: endpointslices}
+
+# The rule for a request is the one that the proxy chooses.
+- name: HTTPS beside an older redirect
+  url: https://shop.example/cart
+  objects: &redirected
+  - {apiVersion: *gateways, kind: Gateway, metadata: {name: public}, spec: {listeners: [{name: plain, protocol: HTTP, port: 80}, {name: secure, protocol: HTTPS, port: 443}]}}
+  - {apiVersion: *gateways, kind: HTTPRoute, metadata: {name: redirect}, spec: {parentRefs: [{name: public, sectionName: plain}], hostnames: [shop.example, old.example], rules: [{}]}}
+  - {apiVersion: *gateways, kind: HTTPRoute, metadata: {name: shop}, spec: {parentRefs: [{name: public, port: 443}], hostnames: [shop.example], rules: [{backendRefs: [{name: cart, port: 80}]}]}}
+- {name: HTTP beside a broken HTTPS route, url: "http://shop.example/cart", objects: *redirected}
+- {name: HTTPS for a host that has only HTTP, url: "https://old.example", objects: *redirected}
+- name: broken canary
+  url: https://shop.example
+  both: *serving
+  objects:
+  - *front
+  - *ingress
+  - kind: Ingress
+    metadata: {name: canary, annotations: {nginx.ingress.kubernetes.io/canary: "true", nginx.ingress.kubernetes.io/canary-weight: "20"}}
+    spec: {ingressClassName: nginx, rules: [{host: shop.example, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: cart, port: {number: 80}}}}]}}]}
+- name: only weights of zero
+  custom: {apiVersion: *gateways, kind: HTTPRoute, metadata: {name: shop}, spec: {rules: [{backendRefs: [{name: front, port: 80, weight: 0}]}]}}
+- name: policy for the wrong namespace of an unknown controller
+  custom: *ingress
+  both: *serving
+  objects:
+  - *front
+  - &from-edge {kind: NetworkPolicy, metadata: {name: edge}, spec: {podSelector: {}, ingress: [{from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: edge}}}]}]}}
+  - {kind: Pod, metadata: {name: door, namespace: kong}, spec: {containers: [{image: "kong:3"}]}, status: *is-ready}
+- {name: policy for a controller without pods, custom: *ingress, both: *serving, objects: [*front, *from-edge]}
+- name: two lines for each failed request
+  custom: *ingress
+  both: *serving
+  objects: [*front, *controller]
+  log:
+    nginx: |
+      [error] upstream timed out, server: shop.example
+      "GET / HTTP/1.1" 504 19 [shop-front-80]
+      [error] upstream timed out, server: shop.example
+      "GET / HTTP/1.1" 504 19 [shop-front-80]
+
+# A status is a claim.
+- {name: healthy workload behind a route, workload: &rolled-out {status: {replicas: 1}}, both: *serving, objects: [*front, *ingress]}
+- {name: status without pods, workload: *rolled-out, oldPod: {metadata: {deletionTimestamp: *start}}}
+- name: status under an expired Lease
+  workload: *rolled-out
+  objects: [&expired {kind: Lease, metadata: {name: kube-controller-manager, namespace: kube-system}, spec: &renewed {renewTime: "2026-01-01T00:11:00.000000Z"}}]
+- {name: Lease that only a fast clock expires, workload: *rolled-out, objects: [*expired, {kind: Lease, metadata: {name: a, namespace: kube-node-lease}, spec: *renewed}]}
+- name: endpoint of a deleted pod
+  custom: *front
+  both: *serving
+  objects:
+  - *expired
+  - {kind: EndpointSlice, metadata: *of-front, ports: [{port: 8080}], endpoints: [{targetRef: {kind: Pod, name: web-0}}, {targetRef: {kind: Pod, name: gone}}]}
+- {name: ready pod without an endpoint, custom: *front, both: *serving, objects: [{kind: EndpointSlice, metadata: *of-front}]}
+- {name: blocked call of a healthy workload, workload: *rolled-out, both: *calling, objects: *closed-cart}
+- name: blocked call in a script
+  workload: *rolled-out
+  both: {container: {command: [sh, -c, "while true; do wget http://cart:80; sleep 5; done"]}}
+  objects: *closed-cart
+- name: crash beside a pause
+  custom: *front
+  container: {restartCount: 1, lastState: {terminated: {exitCode: 1}}}
+  oldPod: {status: {conditions: []}}
+  objects: [{kind: Deployment, metadata: {name: held}, spec: {paused: true, template: {metadata: {labels: {app: web}}}}}]
+
+# A fix must not make requests fail.
+- {name: pause before a port moves, workload: &paused {spec: {paused: true}}, old: *serving, new: *moved, container: {}, pod: *ready-pod, objects: [*to-8080]}
+- {name: pause before a named port moves, workload: *paused, old: *serving, new: *moved, objects: [*front]}
+- {name: pause before a port is renamed, workload: *paused, old: *serving, new: *renamed, objects: [*front, *ingress]}
+- {name: pause before a setting moves the port, workload: *paused, old: *set-8080, new: *set-9090, objects: [*to-8080]}
+- name: pause of pods that an operator labels and a webhook extends
+  workload: *paused
+  oldPod: {metadata: {labels: {role: primary}}, spec: {containers: [{name: app}, {name: proxy, ports: *http}]}}
+  objects: [{kind: Service, metadata: {name: front}, spec: {selector: {role: primary}, ports: [{port: 80, targetPort: http}]}}]
+- name: pod that still holds more than its spec
+  both: {container: {resources: {requests: {cpu: "1"}}}}
+  nodes: *one-worker
+  unscheduled: 1 Insufficient cpu
+  oldPod: {status: {containerStatuses: [{name: app, resources: {requests: {cpu: 1500m}}}]}}
 
 # Evidence comes before words, and current trouble before old.
 - name: ready since its only restart

@@ -9,8 +9,8 @@ use squall_api::Object;
 use squall_api::field::Errors;
 use squall_api::patch::Patch;
 
-use crate::snapshot::Query;
-use crate::{Action, Target};
+use crate::snapshot::{Query, as_pod};
+use crate::{Action, FinalState, Target};
 use case::Case;
 
 #[test]
@@ -32,8 +32,9 @@ fn cases_have_their_expected_diagnoses() {
                 writeln!(text, "   once {}: {}", cleanup.when, cleanup.action.arguments().join(" ")).unwrap();
             }
         }
-        let shown =
-            diagnosis.advice.iter().filter(|it| diagnosis.remedies.is_empty() || it.starts_with("as a last resort"));
+        let shown = diagnosis.advice.iter().filter(|it| {
+            diagnosis.remedies.is_empty() || it.starts_with("as a last resort") || it.starts_with("do not ")
+        });
         shown.for_each(|advice| writeln!(text, "advice: {advice}").unwrap());
         text.push('\n');
     }
@@ -73,6 +74,43 @@ fn explanation_joins_the_ends_of_the_chain() {
     assert_eq!(explanation.remedy.unwrap(), "create the secret key with what the app needs");
     let objects: Vec<&str> = explanation.evidence.iter().map(|fact| fact.object.as_str()).collect();
     assert_eq!(objects, ["deployment.apps/web", "replicaset.apps/new", "pod/web-1"]);
+}
+
+#[test]
+fn complete_diagnosis_says_what_was_examined() {
+    let cases = Case::all();
+    let examined = |name| cases.iter().find(|case| case.name() == name).unwrap().diagnose().0.examined;
+    let text = examined("healthy workload behind a route").unwrap();
+    for part in ["1 deployment", "1 pod", "1 service", "1 endpointslice", "1 ingress", "no request was sent"] {
+        assert!(text.contains(part), "{text}");
+    }
+    assert_eq!(examined("unknown port name"), None);
+}
+
+#[test]
+fn effect_of_a_final_state_compares_each_path_before_and_after() {
+    let port = |number: i32| json!({"container": {"ports": [{"name": "http", "containerPort": number}]}});
+    let service = json!({"kind": "Service", "metadata": {"name": "web"},
+        "spec": {"selector": {"app": "web"}, "ports": [{"port": 80, "targetPort": 8080}]}});
+    let unnamed = json!({"container": {"ports": [{"containerPort": 9090}]}});
+    for (old, new, forbidden, expected) in [
+        (port(8080), port(8080), "", "Served"),
+        (port(9090), port(8080), "", "Served"),
+        (port(9090), port(9090), "", "StillFailing"),
+        (port(8080), unnamed, "", "Unknown"),
+        (port(8080), port(8080), "services", "Unknown"),
+        (port(8080), port(8080), "networkpolicies", "Unknown"),
+        (port(8080), port(9090), "", "Worse"),
+    ] {
+        let case = Case::new(&json!({"old": old, "new": new, "forbidden": forbidden, "objects": [service],
+            "container": {}}));
+        let mut pod = case.objects.iter().filter_map(as_pod).next_back().unwrap().clone();
+        pod.status.conditions = serde_json::from_value(json!([{"type": "Ready", "status": "True"}])).unwrap();
+        let spec = Some(case.objects[0].to_json()["spec"].take());
+        let ends = [FinalState { workload: (&case.objects[0]).into(), spec, pods: vec![pod] }];
+        let (effect, ..) = case.analyze(|snapshot| super::effect(snapshot, &ends));
+        assert!(format!("{effect:?}").starts_with(expected), "{old} {new} {forbidden}: {effect:?}");
+    }
 }
 
 #[test]
