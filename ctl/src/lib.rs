@@ -16,6 +16,7 @@ pub const EXTENSION: Extension = Extension {
     add_arguments: cli::add_arguments,
     run_tool: |name, global, matches| Box::pin(commands::run(name, global, matches)),
     connect: squall_remote::connect,
+    load_manifests: |paths, namespace| Box::pin(commands::load_for_sweep(paths, namespace)),
 };
 
 /// Parses the command line and runs the command.

@@ -9,13 +9,13 @@ use clap::{Parser, Subcommand};
 use futures_util::future::LocalBoxFuture;
 use squall_platform::process::resolve;
 use squall_server::Work;
-use squall_server::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
+use squall_server::flags::{ClientFlags, KubeletFlags, ProcessFlags, RuntimeFlags};
 use tokio_util::sync::CancellationToken;
 
 use crate::agent::run_agent;
 use crate::catalog::Catalog;
 use crate::multi_node::run_multi_node;
-use crate::runtime::{SandboxFeature, check_sandbox};
+use crate::runtime::{SandboxFeature, check_sandbox, run_client};
 use crate::runtime_process::run_runtime;
 
 const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
@@ -61,6 +61,9 @@ enum Role {
     /// Remove a directory that contains files of a container's users
     #[command(hide = true)]
     RemoveFiles { dir: PathBuf },
+    /// Run a program as a confined client of a cluster
+    #[command(hide = true)]
+    Client(ClientFlags),
     /// Run the sandbox supervisor for the runtime connected to standard input
     #[command(alias = "keeper", hide = true)]
     Supervisor,
@@ -80,6 +83,7 @@ pub fn main() -> ExitCode {
         Role::RemoveFiles { dir } => {
             exit_code(squall_sandbox::remove_dir_all(&dir).with_context(|| format!("removing {}", dir.display())))
         }
+        Role::Client(flags) => run_client(&flags).map_or_else(|error| exit_code(Err(error)), ExitCode::from),
         Role::Supervisor => exit_code(squall_sandbox::run_supervisor()),
         Role::Enter => exit_code(squall_sandbox::enter()),
     }
@@ -92,7 +96,7 @@ pub fn simulated() -> LocalBoxFuture<'static, u8> {
         Role::Agent { agent, .. } => run_kubelet(agent, stopping),
         Role::Runtime { runtime, .. } => run_runtime(runtime, stopping),
         Role::CheckImages { file } => Box::pin(async move { Catalog::load(Some(&resolve(file))).map(drop) }),
-        Role::CheckSandbox { .. } | Role::RemoveFiles { .. } | Role::Supervisor | Role::Enter => {
+        Role::CheckSandbox { .. } | Role::RemoveFiles { .. } | Role::Client(_) | Role::Supervisor | Role::Enter => {
             Box::pin(async { bail!("the sandbox cannot run in a simulation") })
         }
     })

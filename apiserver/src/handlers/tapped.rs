@@ -55,12 +55,20 @@ struct TapState {
     call: Call,
     resource: ResourceRef,
     stale_revision: Option<Revision>,
+    detail: Detail,
+}
+
+/// How much a tap learns about the objects of a request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Detail {
+    Names,
+    Contents,
 }
 
 /// A response that can be reported to a tap.
 pub(super) trait TapResponse {
     /// Adds the contents of the response to `step`.
-    fn describe(&self, step: &mut Step);
+    fn describe(&self, step: &mut Step, detail: Detail);
 }
 
 impl Handlers {
@@ -78,8 +86,8 @@ impl Handlers {
     pub async fn authorize_tapped(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
         match self.authorize(verb, resource) {
             Err(error) if self.is_tapped(None) => {
-                let state =
-                    TapState { call: self.call(verb, resource), resource: resource.clone(), stale_revision: None };
+                let call = self.call(verb, resource);
+                let state = TapState { call, resource: resource.clone(), stale_revision: None, detail: Detail::Names };
                 TapGuard(Some(Box::new(state))).finish(Err(error)).await
             }
             result => result,
@@ -99,21 +107,31 @@ impl Handlers {
             _ => None,
         };
         let target = selected.as_ref().unwrap_or(resource);
-        if !self.is_tapped(taps::written_namespace(verb.as_str(), &resource.namespace)) {
+        let info = resource.kind.info();
+        if !self.is_tapped(taps::written_namespace(self.caller.user(), verb.as_str(), info.plural, &resource.namespace))
+        {
             return self.authorize(verb, target).map(|()| TapGuard(None));
         }
         // Boxed so that this future does not enlarge the future of every request.
         Box::pin(async {
             self.authorize_tapped(verb, target).await?;
             let mut call = Call { dry_run: dry_run.0, ..self.call(verb, resource) };
-            payload.describe(resource, &mut call);
+            // Converting these frequent writes to JSON is costly, and a tap on a whole namespace only counts them.
+            let is_frequent = matches!(
+                (info.group, info.kind, resource.subresource.as_str()),
+                ("", "Pod", _) | ("discovery.k8s.io", "EndpointSlice", _) | ("apps", _, "status")
+            );
+            let detail = if is_frequent && !self.is_tapped(None) { Detail::Names } else { Detail::Contents };
+            if detail == Detail::Contents {
+                payload.describe(resource, &mut call);
+            }
             let stale_revision = match taps::request_ruling(step(&call, Stage::Asked)).await {
                 // Kubernetes only allows a stale read for `resourceVersion=0`.
                 Some(Verdict::Older(revision)) => Some(revision).filter(|_| call.version == "0"),
                 Some(verdict) => return Err(verdict_error(verdict, resource, &call.name)),
                 None => None,
             };
-            Ok(TapGuard(Some(Box::new(TapState { call, resource: resource.clone(), stale_revision }))))
+            Ok(TapGuard(Some(Box::new(TapState { call, resource: resource.clone(), stale_revision, detail }))))
         })
         .await
     }
@@ -167,7 +185,7 @@ impl TapGuard {
         let Some(state) = self.0 else { return result };
         let mut step = Step { code: 200, ..step(&state.call, Stage::Done) };
         match &result {
-            Ok(response) => response.describe(&mut step),
+            Ok(response) => response.describe(&mut step, state.detail),
             Err(error) => (step.code, step.message) = (error.status.code, error.status.message.clone()),
         }
         match Box::pin(taps::request_ruling(step)).await {
@@ -316,32 +334,33 @@ fn sighting_with_json(object: &Object) -> Sighting {
 }
 
 impl TapResponse for () {
-    fn describe(&self, _: &mut Step) {}
+    fn describe(&self, _: &mut Step, _: Detail) {}
 }
 
 impl TapResponse for Watcher {
-    fn describe(&self, step: &mut Step) {
+    fn describe(&self, step: &mut Step, _: Detail) {
         step.revision = self.position();
     }
 }
 
 impl TapResponse for Any {
-    fn describe(&self, step: &mut Step) {
+    fn describe(&self, step: &mut Step, detail: Detail) {
+        let describe = if detail == Detail::Contents { sighting_with_json } else { sighting };
         // A Scale or TokenRequest is not a stored object and is skipped.
-        step.objects.extend(Object::from_any(self).ok().as_ref().map(sighting_with_json));
+        step.objects.extend(Object::from_any(self).ok().as_ref().map(describe));
     }
 }
 
 impl TapResponse for Reply {
-    fn describe(&self, step: &mut Step) {
-        self.object.describe(step);
+    fn describe(&self, step: &mut Step, detail: Detail) {
+        self.object.describe(step, detail);
         step.objects.iter_mut().for_each(|object| object.gone = self.deleted);
         step.code = if self.created { 201 } else { 200 };
     }
 }
 
 impl TapResponse for Listing {
-    fn describe(&self, step: &mut Step) {
+    fn describe(&self, step: &mut Step, _: Detail) {
         let objects = self.entries.iter().filter_map(|entry| decode_stored(&self.served, entry).ok());
         (step.objects, step.revision) = (objects.map(|object| sighting(&object)).collect(), self.revision);
     }

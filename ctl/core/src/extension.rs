@@ -1,11 +1,13 @@
 //! What the full command line adds to this crate. `squall-lite` runs without it.
 
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use clap::ArgMatches;
 use futures_util::future::LocalBoxFuture;
 use squall_kubeconfig::{Connection, Target, Warnings};
+use squall_sweep::subject::Manifests;
 
 use crate::cli::{Global, define_tools};
 use crate::failure::Failure;
@@ -16,6 +18,8 @@ static INSTALLED: OnceLock<Extension> = OnceLock::new();
 type RunTool = for<'a> fn(&'a str, &'a Global, &'a ArgMatches) -> LocalBoxFuture<'a, Result<(), Failure>>;
 /// Prepares a connection with a timeout for each request.
 type Connect = fn(&Target, Option<Duration>, Warnings) -> anyhow::Result<Arc<dyn Connection>>;
+/// Loads manifests with their stand-ins. The second argument is the namespace of the objects that name none.
+type LoadManifests = for<'a> fn(&'a [PathBuf], &'a str) -> LocalBoxFuture<'a, Result<Manifests, Failure>>;
 
 /// The entry points of the code that a local cluster does not need.
 pub struct Extension {
@@ -24,6 +28,8 @@ pub struct Extension {
     pub run_tool: RunTool,
     /// The client for clusters other than Squall's.
     pub connect: Connect,
+    /// The loader of `test`, for a sweep.
+    pub load_manifests: LoadManifests,
 }
 
 impl Extension {

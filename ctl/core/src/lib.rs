@@ -33,6 +33,7 @@ use cli::{Cli, Command};
 pub use commands::require_linux;
 pub use extension::Extension;
 pub use simulation::simulated;
+pub use squall_sweep::subject::Manifests as SweepManifests;
 
 /// The number of worker threads for the commands that run many background tasks: `chaos`, `ui` and `watch`.
 const WORKER_THREADS: usize = 3;

@@ -8,6 +8,7 @@ mod test;
 use clap::{ArgMatches, FromArgMatches};
 use squall_ctl_core::cli::Global;
 use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+pub use test::load_for_sweep;
 
 /// Runs the tool with this name.
 pub async fn run(name: &str, global: &Global, matches: &ArgMatches) -> Result<(), Failure> {

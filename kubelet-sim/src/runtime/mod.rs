@@ -45,7 +45,7 @@ use network::proxy::{Proxy, Retries};
 use process::LazySupervisor;
 use service::RuntimeService;
 
-pub use process::{SandboxFeature, check_sandbox};
+pub use process::{SandboxFeature, check_sandbox, run_client};
 pub use service::InProcessRuntime;
 pub(crate) use service::SharedProxy;
 pub use simulated::command::SIMULATED_NOTICE;

@@ -76,6 +76,12 @@ impl StateReader {
         self.shared.recorded().subscribers.add(Box::new(filter))
     }
 
+    /// Returns the revision of the latest state.
+    #[must_use]
+    pub fn revision(&self) -> u64 {
+        self.shared.recorded().revision.unwrap_or(0)
+    }
+
     /// Waits until the latest state includes `revision`.
     pub async fn reach(&self, revision: u64) {
         let mut updates = self.shared.updates.subscribe();

@@ -33,18 +33,21 @@ pub fn rollout_definition() -> Value {
 /// Returns a CustomResourceDefinition for the Gateway API's HTTPRoute that accepts any fields.
 #[must_use]
 pub fn http_route_definition() -> Value {
-    let mut definition = definition("gateway.networking.k8s.io", "v1", "HTTPRoute");
-    definition["metadata"]["annotations"] = json!({"api-approved.kubernetes.io": "unapproved, for tests only"});
-    definition
+    definition("gateway.networking.k8s.io", "v1", "HTTPRoute")
 }
 
-fn definition(group: &str, version: &str, kind: &str) -> Value {
+/// Returns a CustomResourceDefinition for a namespaced kind that accepts any `spec` and `status`.
+#[must_use]
+pub fn definition(group: &str, version: &str, kind: &str) -> Value {
     let singular = kind.to_lowercase();
     let any = json!({"type": "object", "x-kubernetes-preserve-unknown-fields": true});
     json!({
         "apiVersion": "apiextensions.k8s.io/v1",
         "kind": "CustomResourceDefinition",
-        "metadata": {"name": format!("{singular}s.{group}")},
+        "metadata": {
+            "name": format!("{singular}s.{group}"),
+            "annotations": {"api-approved.kubernetes.io": "unapproved, for tests only"},
+        },
         "spec": {
             "group": group,
             "scope": "Namespaced",

@@ -8,7 +8,7 @@
 //! - [`demo`] is a rollout under load, during which the Raft leader and the controller leader are killed.
 //! - [`soak`] is a long-running test of the store under faults.
 //! - [`tap`] intercepts individual API requests to inject faults into them.
-//! - [`objects`] watches objects of every kind.
+//! - [`objects`] watches objects of every kind, and makes those of different runs comparable.
 //! - [`argo`] has the definitions and steps for Argo Rollouts.
 //! - [`help`] formats the examples in command help.
 

@@ -2,15 +2,15 @@
 
 use maud::{Markup, html};
 use squall_lab::report::html::{document, prose};
+use squall_lab::runner::Backend;
 
-use crate::cell::Outcome;
 use crate::map::{Cell, Grid, Map};
+use crate::mark::Mark;
 use crate::plan::Strike;
 
 /// Returns the page.
 #[must_use]
 pub fn html(map: &Map) -> String {
-    let present = Outcome::ALL.into_iter().filter(|outcome| map.cells().any(|cell| cell.finding.outcome == *outcome));
     let body = html! {
         @if let Some((headline, others)) = map.summary.split_first() {
             h1 { (prose(headline)) }
@@ -18,7 +18,7 @@ pub fn html(map: &Map) -> String {
         }
         p.meta { code { (map.command) " " (map.arguments) } }
         p.legend {
-            @for outcome in present { span { b.cell.(class(outcome)) { (outcome.legend().0) } " " (outcome.legend().1) } }
+            @for mark in map.examples().into_keys() { span { b.cell.(class(mark)) { (mark.legend().0) } " " (mark.legend().1) } }
             span { "Select a cell to repeat it." }
         }
         div.arms { @for grid in &map.updates { (draw(map, grid)) } }
@@ -28,7 +28,7 @@ pub fn html(map: &Map) -> String {
 }
 
 fn draw(map: &Map, grid: &Grid) -> Markup {
-    let shown = grid.shown();
+    let shown = map.shown(grid);
     html! {
         article {
             h2 { (grid.name) }
@@ -40,46 +40,48 @@ fn draw(map: &Map, grid: &Grid) -> Markup {
                         tr {
                             th scope="row" { (name) }
                             @for step in 0..grid.steps.len() {
-                                td { @if let Some(cell) = shown.get(&Strike { step, fault }) { (link(cell)) } }
+                                td { @if let Some((mark, cell)) = shown.get(&Strike { step, fault }) { (link(*mark, cell)) } }
                             }
                         }
                     }
                 }
             }
+            @for (name, loss) in map.losses(grid) { p.meta { "Failed requests with " (name) ": " (loss) } }
             ol.meta { @for step in &grid.steps { li { (step.text) } } }
-            @for cell in shown.values() { (details(map, grid, cell)) }
+            @for (mark, cell) in shown.values() { (details(map, grid, *mark, cell)) }
         }
     }
 }
 
-fn link(cell: &Cell) -> Markup {
-    let (symbol, meaning) = cell.finding.outcome.legend();
-    html! { a.cell.(class(cell.finding.outcome)) href={ "#" (cell.id) } aria-label={ (cell.id) ": " (meaning) } { (symbol) } }
+fn link(mark: Mark, cell: &Cell) -> Markup {
+    let (symbol, meaning) = mark.legend();
+    html! { a.cell.(class(mark)) href={ "#" (cell.id) } aria-label={ (cell.id) ": " (meaning) } { (symbol) } }
 }
 
-fn details(map: &Map, grid: &Grid, cell: &Cell) -> Markup {
+fn details(map: &Map, grid: &Grid, mark: Mark, cell: &Cell) -> Markup {
     let ways = [("In the simulation", ""), ("On real processes", "--backend processes"), ("In the web UI", "--ui")];
+    let ways = &ways[usize::from(map.backend == Backend::Processes)..];
     html! {
         aside id=(cell.id) {
             // No element has this ID, so the page stays where it is.
             a.close href="#closed" { "Close" }
-            h2 { (cell.id) ": " (cell.finding.outcome.legend().1) }
+            h2 { (cell.id) ": " (mark.legend().1) }
             @for strike in &cell.strikes {
                 @if let Some(step) = grid.steps.get(strike.step) { p { "Step " (strike.step + 1) ": " (step.text) } }
             }
-            p { (cell.finding.detail) }
+            p.evidence { (cell.finding.explanation()) }
             dl { @for (place, flags) in ways { dt { (place) } dd { code { (map.replay(&cell.id, flags)) } } } }
         }
     }
 }
 
-const fn class(outcome: Outcome) -> &'static str {
-    match outcome {
-        Outcome::NoEffect => "idle",
-        Outcome::Finished => "finished",
-        Outcome::LostRequests | Outcome::TwoLeaders => "lost",
-        Outcome::HalfDone => "half",
-        Outcome::Inconclusive => "unknown",
-        Outcome::Unmet | Outcome::Violation => "broken",
+const fn class(mark: Mark) -> &'static str {
+    match mark {
+        Mark::NoEffect | Mark::UsualLoss => "idle",
+        Mark::Finished => "finished",
+        Mark::AddedLoss | Mark::TwoLeaders | Mark::Repaired | Mark::RolledBack => "lost",
+        Mark::HalfDone | Mark::NeedsPerson => "half",
+        Mark::Inconclusive => "unknown",
+        Mark::Unmet | Mark::Violation => "broken",
     }
 }

@@ -7,10 +7,12 @@ use serde::{Deserialize, Serialize};
 use squall_collections::Order;
 use squall_lab::report::Summary;
 use squall_lab::runner::Backend;
+use squall_lab::scenario::command_line;
 use squall_lab::series::{FormatVersion, MergeError, Series};
 use squall_referee::verdict::{Outcome as Verdict, Reason};
 
 use crate::cell::{Finding, Outcome};
+use crate::mark::{FailOn, Mark};
 use crate::plan::Strike;
 use crate::step::Step;
 
@@ -51,8 +53,17 @@ pub struct Map {
 pub struct Grid {
     /// The name of the arm.
     pub name: String,
-    /// The Service that got requests.
+    /// The first Service that got requests.
     pub service: Option<String>,
+    /// The other Services that got requests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_services: Vec<String>,
+    /// What the sweep could not examine.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub limits: Vec<String>,
+    /// The requests that a fault loses without any update, by its name. Only faults that lost requests are tried so.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub without_update: BTreeMap<String, usize>,
     /// The result of the run without faults.
     pub without_faults: Finding,
     /// The writes of that run. IDs and maps number them from 1.
@@ -114,7 +125,7 @@ impl Map {
     /// Returns the command that repeats a cell, with further flags.
     #[must_use]
     pub fn replay(&self, id: &str, flags: &str) -> String {
-        let words = [&self.command, "--cell", id, flags, &self.arguments];
+        let words = [&self.command, "--cell", &command_line::join(&[id.to_owned()]), flags, &self.arguments];
         words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
@@ -131,7 +142,10 @@ impl Map {
         self.series.merge(&other.series)?;
         self.left_out_by.extend(other.left_out_by);
         self.differences.extend(other.differences);
-        self.updates.iter_mut().zip(other.updates).for_each(|(own, other)| own.cells.extend(other.cells));
+        for (own, other) in self.updates.iter_mut().zip(other.updates) {
+            own.cells.extend(other.cells);
+            own.without_update.extend(other.without_update);
+        }
         Ok(())
     }
 
@@ -143,99 +157,103 @@ impl Map {
     /// Sorts the cells, and writes the summary.
     pub fn conclude(&mut self) {
         self.updates.iter_mut().for_each(|grid| grid.cells.order_by(|one, other| one.strikes.cmp(&other.strikes)));
-        let has = |outcome| self.cells().any(|cell| cell.finding.outcome == outcome);
-        let mut summary = vec![self.compare("is left half done", |finding| finding.outcome == Outcome::HalfDone)];
-        summary.push(match self.updates.iter().any(|grid| grid.service.is_some()) {
-            true => self.compare("loses requests", |finding| {
-                finding.failed_requests > 0 || finding.outcome == Outcome::LostRequests
-            }),
-            false => "No requests were sent.".to_owned(),
-        });
-        for (outcome, verb) in [
-            (Outcome::Violation, "breaks an invariant"),
-            (Outcome::TwoLeaders, "is harmed by a deposed leader"),
-            (Outcome::Unmet, "misses an expectation"),
-            (Outcome::Inconclusive, "is inconclusive"),
-        ] {
-            summary.extend(has(outcome).then(|| self.compare(verb, |finding| finding.outcome == outcome)));
-        }
-        summary.extend(
-            (!has(Outcome::Violation) && !has(Outcome::TwoLeaders)).then(|| "No invariant was broken.".to_owned()),
-        );
-        let misses = self.cells().filter(|cell| cell.finding.missed_faults > 0).count();
-        summary.extend(
-            (misses > 0)
-                .then(|| format!("At {misses} of {} points, a fault found nothing to hit.", self.cells().count())),
-        );
-        let left_out = self.size.saturating_sub(self.cells().count());
-        if left_out > 0 {
-            let causes: Vec<String> =
-                self.series.missing().into_iter().chain(self.left_out_by.iter().cloned()).collect();
-            summary.push(format!("{left_out} of {} cells were left out, at random: {}.", self.size, causes.join(", ")));
-        }
-        self.summary = summary;
+        self.summary = crate::summary::sentences(self);
     }
 
-    /// Returns the worst verdict of all runs. A sweep in which no fault took effect proves nothing.
+    /// Returns the requests that the faults of a cell and the update lose separately.
     #[must_use]
-    pub fn verdict(&self) -> Verdict {
-        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
-        let findings =
-            self.cells().map(|cell| &cell.finding).chain(self.updates.iter().map(|grid| &grid.without_faults));
-        findings
-            .map(|finding| finding.outcome.verdict())
-            .fold(if has_hit { Verdict::Pass } else { Verdict::Inconclusive }, Verdict::max)
+    pub fn usual_loss(&self, grid: &Grid, cell: &Cell) -> usize {
+        let names = cell.strikes.iter().filter_map(|strike| self.faults.get(strike.fault));
+        names.filter_map(|name| grid.without_update.get(name)).sum::<usize>() + grid.without_faults.failed_requests
     }
 
-    /// Returns each cell as a test case.
+    /// Returns what the map shows for a cell.
     #[must_use]
-    pub fn test_cases(&self) -> Vec<Summary> {
-        let case = |Cell { id, finding, replay, .. }: &Cell| {
-            let outcome = finding.outcome.verdict();
-            let text = format!("{}: {}\n{replay}", finding.outcome.legend().1, finding.detail);
-            let reasons = Vec::from_iter((outcome != Verdict::Pass).then_some(Reason { outcome, text }));
-            Summary { scenario: id.clone(), seconds: 0.0, outcome, reasons, section: String::new(), series: None }
-        };
-        self.cells().map(case).collect()
+    pub fn mark(&self, grid: &Grid, cell: &Cell) -> Mark {
+        Mark::of(&cell.finding, self.usual_loss(grid, cell))
     }
 
-    fn compare(&self, verb: &str, counts: impl Fn(&Finding) -> bool) -> String {
-        let clause = |(index, grid): (usize, &Grid)| {
-            let count = grid.cells.iter().filter(|cell| counts(&cell.finding)).count();
-            let share =
-                format!("{} of {}", if count == 0 { "none".to_owned() } else { count.to_string() }, grid.cells.len());
-            if index == 0 {
-                format!("`{}` {verb} at {share} points", grid.name)
-            } else {
-                format!("`{}` at {share}", grid.name)
-            }
-        };
-        self.updates.iter().enumerate().map(clause).collect::<Vec<_>>().join(", ") + "."
+    /// Returns the first cell with each mark. The faults of the client come first.
+    #[must_use]
+    pub fn examples(&self) -> BTreeMap<Mark, &Cell> {
+        let mut cells: Vec<_> =
+            self.updates.iter().flat_map(|grid| grid.cells.iter().map(|cell| (self.mark(grid, cell), cell))).collect();
+        cells.order_by_key(|(_, cell)| cell.strikes.first().map(|strike| strike.fault));
+        cells.into_iter().rev().collect()
     }
-}
 
-impl Grid {
     /// Returns the cell to show at each place. Of the pairs that start there, that is the worst.
     #[must_use]
-    pub fn shown(&self) -> BTreeMap<Strike, &Cell> {
-        let mut shown: BTreeMap<Strike, &Cell> = BTreeMap::new();
-        for (first, cell) in self.cells.iter().filter_map(|cell| Some((*cell.strikes.first()?, cell))) {
-            if shown.get(&first).is_none_or(|worst| worst.finding.outcome < cell.finding.outcome) {
-                shown.insert(first, cell);
+    pub fn shown<'a>(&self, grid: &'a Grid) -> BTreeMap<Strike, (Mark, &'a Cell)> {
+        let mut shown: BTreeMap<Strike, (Mark, &Cell)> = BTreeMap::new();
+        for (first, cell) in grid.cells.iter().filter_map(|cell| Some((*cell.strikes.first()?, cell))) {
+            let mark = self.mark(grid, cell);
+            if shown.get(&first).is_none_or(|(worst, _)| *worst < mark) {
+                shown.insert(first, (mark, cell));
             }
         }
         shown
     }
 
+    /// Says how many requests each fault has lost, if any.
+    #[must_use]
+    pub fn losses(&self, grid: &Grid) -> Vec<(&str, String)> {
+        let of_row = |(fault, name): (usize, &'_ String)| {
+            let cells = grid.cells.iter().filter(|cell| cell.strikes.first().is_some_and(|it| it.fault == fault));
+            let counts: BTreeSet<usize> = cells.map(|cell| cell.finding.failed_requests).collect();
+            let (least, most) = counts.first().zip(counts.last().filter(|most| **most > 0))?;
+            let range = if least == most { most.to_string() } else { format!("{least} to {most}") };
+            let alone = grid.without_update.get(name).map(|count| format!(", and {count} without any update"));
+            Some((self.faults[fault].as_str(), range + &alone.unwrap_or_default()))
+        };
+        self.faults.iter().enumerate().filter_map(of_row).collect()
+    }
+
+    /// Returns the worst verdict of all runs. A sweep in which no fault took effect proves nothing.
+    #[must_use]
+    pub fn verdict(&self, fail_on: &[FailOn]) -> Verdict {
+        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
+        let usual =
+            self.updates.iter().map(|it| verdict(&it.without_faults, it.without_faults.failed_requests, fail_on));
+        let cells = self.test_cases(fail_on).into_iter().map(|case| case.outcome);
+        usual.chain(cells).fold(if has_hit { Verdict::Pass } else { Verdict::Inconclusive }, Verdict::max)
+    }
+
+    /// Returns each cell as a test case.
+    #[must_use]
+    pub fn test_cases(&self, fail_on: &[FailOn]) -> Vec<Summary> {
+        let case = |grid: &Grid, cell: &Cell| {
+            let outcome = verdict(&cell.finding, self.usual_loss(grid, cell), fail_on);
+            let text =
+                || format!("{}: {}\n{}", self.mark(grid, cell).legend().1, cell.finding.explanation(), cell.replay);
+            let reasons = Vec::from_iter((outcome != Verdict::Pass).then(|| Reason { outcome, text: text() }));
+            Summary { scenario: cell.id.clone(), seconds: 0.0, outcome, reasons, section: String::new(), series: None }
+        };
+        self.updates.iter().flat_map(|grid| grid.cells.iter().map(move |cell| case(grid, cell))).collect()
+    }
+}
+
+/// Returns the verdict of a run. `fail_on` can only excuse a degraded one, and excuses nothing if it is empty.
+#[must_use]
+pub fn verdict(finding: &Finding, usual_loss: usize, fail_on: &[FailOn]) -> Verdict {
+    let is_chosen = fail_on.is_empty() || fail_on.iter().any(|result| result.matches(finding, usual_loss));
+    match finding.outcome.verdict() {
+        Verdict::Degraded if !is_chosen => Verdict::Pass,
+        other => other,
+    }
+}
+
+impl Grid {
     /// Returns what a reader of the grid must know.
     #[must_use]
     pub fn remarks(&self) -> Vec<String> {
         let Finding { outcome, detail, .. } = &self.without_faults;
         let usual = (*outcome > Outcome::Finished)
-            .then(|| format!("Even the run without faults {}: {detail}", outcome.legend().1));
+            .then(|| format!("Even without faults, the update {}: {detail}", Mark::of(&self.without_faults, 0).verb()));
         let has_pairs = self.cells.iter().any(|cell| cell.strikes.len() > 1);
         usual
             .into_iter()
+            .chain(self.limits.iter().cloned())
             .chain(has_pairs.then(|| "Each place shows the worst pair of faults that starts there.".to_owned()))
             .collect()
     }

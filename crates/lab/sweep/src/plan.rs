@@ -4,6 +4,12 @@ use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::row::{ClientKind, Row};
+use crate::step::Step;
+
+/// At how many steps a quick sweep tries each fault of the cluster.
+pub const QUICK_SAMPLE: usize = 2;
+
 /// One fault at one step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 pub struct Strike {
@@ -15,12 +21,33 @@ pub struct Strike {
 
 /// The cells of a sweep.
 pub struct Plan {
-    /// The number of steps of each update.
-    pub steps: Vec<usize>,
-    /// The number of faults.
-    pub faults: usize,
+    /// The strikes of each update, in order.
+    pub strikes: Vec<Vec<Strike>>,
     /// Whether each cell has two strikes instead of one.
     pub has_pairs: bool,
+}
+
+/// Returns each fault at each step. What a killed or cut-off program leaves depends only on its own writes, so those
+/// faults strike only there.
+#[must_use]
+pub fn strikes(steps: &[Step], rows: &[Row], client: ClientKind) -> Vec<Strike> {
+    let all = (0..steps.len()).flat_map(|step| (0..rows.len()).map(move |fault| Strike { step, fault }));
+    all.filter(|it| client == ClientKind::Commands || steps[it.step].by_client || !rows[it.fault].fault.is_on_client())
+        .collect()
+}
+
+/// Returns the strikes that hit the client, and a random sample of each row's others.
+#[must_use]
+pub fn quick(strikes: &[Strike], steps: &[Step], rows: &[Row], seed: u64) -> Vec<Strike> {
+    let mut random = Rng::with_seed(seed);
+    let hits_client =
+        |it: &Strike| rows[it.fault].fault.is_on_client() || rows[it.fault].needs_update() && steps[it.step].by_client;
+    let (mut chosen, others): (Vec<Strike>, Vec<Strike>) = strikes.iter().copied().partition(hits_client);
+    for fault in 0..rows.len() {
+        chosen.extend(random.choose_multiple(others.iter().filter(|strike| strike.fault == fault), QUICK_SAMPLE));
+    }
+    chosen.sort_unstable();
+    chosen
 }
 
 impl Plan {
@@ -46,15 +73,12 @@ impl Plan {
     }
 
     fn sizes(&self) -> impl Iterator<Item = usize> {
-        self.steps
-            .iter()
-            .map(|steps| steps * self.faults)
-            .map(|strikes| if self.has_pairs { pairs(strikes) } else { strikes })
+        self.strikes.iter().map(|strikes| if self.has_pairs { pairs(strikes.len()) } else { strikes.len() })
     }
 
     fn cell(&self, mut index: usize) -> Option<(usize, Vec<Strike>)> {
-        let strike = |index| Strike { step: index / self.faults, fault: index % self.faults };
         for (update, size) in self.sizes().enumerate() {
+            let strike = |index: usize| self.strikes[update][index];
             if index >= size {
                 index -= size;
             } else if self.has_pairs {
@@ -82,13 +106,13 @@ mod tests {
     #[test]
     fn every_cell_comes_once() {
         for seed in 0..48 {
-            let plan = Plan { steps: vec![seed % 6, 1], faults: 1 + seed / 12, has_pairs: seed / 6 % 2 == 1 };
+            let (steps, faults) = ([seed % 6, 1], 1 + seed / 12);
+            let grid = |steps| (0..steps * faults).map(|it| Strike { step: it / faults, fault: it % faults }).collect();
+            let plan = Plan { strikes: steps.map(grid).into(), has_pairs: seed / 6 % 2 == 1 };
             let cells: Vec<_> = plan.shuffled(seed as u64).collect();
             assert_eq!([cells.len(), BTreeSet::from_iter(&cells).len()], [plan.size(); 2], "seed {seed}");
             for (update, strikes) in cells {
-                assert!(
-                    strikes.is_sorted_by(|a, b| a < b) && strikes.iter().all(|strike| strike.step < plan.steps[update])
-                );
+                assert!(strikes.is_sorted_by(|a, b| a < b) && strikes.iter().all(|strike| strike.step < steps[update]));
             }
         }
     }

@@ -11,22 +11,41 @@ const ELECTION: Lasts = Lasts::For(Duration::from_secs(3));
 const NODE_LOSS: Lasts = Lasts::For(Duration::from_secs(6));
 const MOMENT: Lasts = Lasts::For(Duration::from_millis(100));
 
-const STANDARD: [(&str, &str, Lasts); 13] = [
-    ("kill-client", "kill: client", MOMENT),
-    ("cut-client", "cut: {from: client}", Lasts::UntilClientEnds),
+/// A standard row: its name, its fault, and what happens in the words of a summary.
+type Standard = (&'static str, &'static str, Lasts, &'static str);
+
+const STANDARD: [Standard; 14] = [
+    ("kill-client", "kill: client", MOMENT, "the client is killed"),
+    // Healing kills a client that has not ended within five seconds.
+    (CANCEL, "terminate: client", MOMENT, "the client is cancelled"),
+    (PROGRAM_CUT.0, "cut: {from: client}", Lasts::UntilClientEnds, PROGRAM_CUT.3),
     // Each cell puts its own write here.
-    ("lose-response", "loseResponse: POST pods", MOMENT),
-    ("kill-raft-leader", "kill: raft-leader", ELECTION),
-    ("freeze-raft-leader", "pause: raft-leader", ELECTION),
-    ("isolate-raft-leader", "cut: {from: raft-leader, to: apiservers}", ELECTION),
-    ("kill-controller", "kill: controller-leader", ELECTION),
-    ("freeze-controller", "pause: controller-leader", ELECTION),
-    ("isolate-controller", "cut: {from: controller-leader}", ELECTION),
-    ("lose-quorum", "kill: quorum", ELECTION),
-    ("kill-kubelet", "kill: busiest-kubelet", NODE_LOSS),
-    ("kill-node", "kill: busiest-node", NODE_LOSS),
-    ("isolate-node", "cut: {from: busiest-node}", NODE_LOSS),
+    ("lose-response", "loseResponse: POST pods", MOMENT, "a response is lost"),
+    ("kill-raft-leader", "kill: raft-leader", ELECTION, "the leading apiserver dies"),
+    ("freeze-raft-leader", "pause: raft-leader", ELECTION, "the leading apiserver freezes"),
+    ("isolate-raft-leader", "cut: {from: raft-leader, to: apiservers}", ELECTION, "the leading apiserver is cut off"),
+    ("kill-controller", "kill: controller-leader", ELECTION, "the leading controller-manager dies"),
+    ("freeze-controller", "pause: controller-leader", ELECTION, "the leading controller-manager freezes"),
+    ("isolate-controller", "cut: {from: controller-leader}", ELECTION, "the leading controller-manager is cut off"),
+    ("lose-quorum", "kill: quorum", ELECTION, "the quorum is lost"),
+    ("kill-kubelet", "kill: busiest-kubelet", NODE_LOSS, "a kubelet dies"),
+    ("kill-node", "kill: busiest-node", NODE_LOSS, "a node dies"),
+    ("isolate-node", "cut: {from: busiest-node}", NODE_LOSS, "a node is cut off"),
 ];
+/// Squall's own commands do not handle SIGTERM, so only programs have this row by default.
+const CANCEL: &str = "cancel-client";
+/// A program would take minutes of real time to give up on a connection that hangs.
+const PROGRAM_CUT: Standard =
+    ("cut-client", "cut: {from: client, reset: true}", NODE_LOSS, "the client loses its network");
+
+/// What runs the update.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ClientKind {
+    /// Squall's own commands, which a simulation can run.
+    Commands,
+    /// Another program.
+    Program,
+}
 
 /// A fault that strikes at every step.
 #[derive(Debug, Clone)]
@@ -49,12 +68,15 @@ pub enum Lasts {
 }
 
 /// Returns the standard rows, or those that are `requested`: by name, or as a fault in the syntax of a scenario.
-pub fn select(requested: &[String], duration: Option<Duration>) -> Result<Vec<Row>, String> {
+pub fn select(requested: &[String], duration: Option<Duration>, client: ClientKind) -> Result<Vec<Row>, String> {
+    let is_program = client == ClientKind::Program;
     let standard = STANDARD.map(|(name, ..)| name.to_owned());
+    let usual: Vec<String> = standard.iter().filter(|name| is_program || *name != CANCEL).cloned().collect();
     let mut rows: Vec<Row> = Vec::new();
-    for text in if requested.is_empty() { &standard } else { requested } {
-        let (name, fault, lasts) = match STANDARD.iter().find(|(name, ..)| name == text) {
-            Some((_, fault, lasts)) => (text.clone(), parse(fault)?, *lasts),
+    for text in if requested.is_empty() { &usual } else { requested } {
+        let mut known = is_program.then_some(&PROGRAM_CUT).into_iter().chain(&STANDARD);
+        let (name, fault, lasts) = match known.find(|(name, ..)| name == text) {
+            Some((_, fault, lasts, _)) => (text.clone(), parse(fault)?, *lasts),
             None if text.contains(':') => {
                 parse(text).map(|fault| (format!("{}-{}", fault.name(), rows.len() + 1), fault, ELECTION))?
             }
@@ -70,6 +92,21 @@ pub fn select(requested: &[String], duration: Option<Duration>) -> Result<Vec<Ro
         }
     }
     Ok(rows)
+}
+
+/// Says what happens in a row, as in "the client is killed".
+#[must_use]
+pub fn event(name: &str) -> String {
+    let standard = STANDARD.iter().find(|(known, ..)| *known == name);
+    standard.map_or_else(|| format!("the fault {name} strikes"), |(.., event)| (*event).to_owned())
+}
+
+impl Row {
+    /// Returns whether the fault means nothing without an update, because it needs a client or a write.
+    #[must_use]
+    pub fn needs_update(&self) -> bool {
+        self.fault.is_on_client() || matches!(self.fault, Fault::LoseResponse(_))
+    }
 }
 
 fn parse(text: &str) -> Result<Fault, String> {

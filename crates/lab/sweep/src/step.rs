@@ -1,17 +1,31 @@
 //! The steps of an update: the writes of its run without faults. Each is a column of the map.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_lab::runner::{Record, Write, Writer};
 use squall_lab::tap::Position;
 
+use crate::row::ClientKind;
+
 /// A write at which faults strike.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct Step {
     /// The value of `at` that starts a fault here in a scenario.
     pub position: Position,
     /// Who writes what.
     pub text: String,
+    /// The kind and the name of the object.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub object: String,
+    /// Whether the client makes the write.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub by_client: bool,
+    /// Whether the client has ended by then.
+    #[serde(skip)]
+    pub is_after_client: bool,
 }
 
 /// Which writes are steps.
@@ -23,9 +37,24 @@ pub enum Writes {
     All,
 }
 
-/// Returns the steps of a run without faults.
+/// Replaces the names that a client makes up in each run, such as that of a Job with the time in it, by "any name".
+/// `other` has the writes of another run.
+pub fn generalize(writes: &mut [Write], other: &[Write]) {
+    let known: BTreeSet<_> = other.iter().map(|write| (&write.position.resource, &write.position.name)).collect();
+    let mut counts: BTreeMap<(String, String), usize> = BTreeMap::new();
+    for Write { position, .. } in writes {
+        let count = counts.entry((position.method.clone(), position.resource.clone())).or_default();
+        *count += 1;
+        if !known.contains(&(&position.resource, &position.name)) {
+            (position.name, position.number) = (String::new(), Some(*count));
+        }
+    }
+}
+
+/// Returns the steps of a run without faults. A program races with the controllers, so its own writes come first, where
+/// they have the same numbers in every sweep.
 #[must_use]
-pub fn of_run(record: &Record, writes: Writes) -> Vec<Step> {
+pub fn of_run(record: &Record, writes: Writes, client: ClientKind) -> Vec<Step> {
     let end = record.arms.iter().flat_map(|arm| &arm.steps).map(|step| step.to).max();
     let is_report =
         |resource: &str| resource.ends_with("/status") || ["endpoints", "endpointslices"].contains(&resource);
@@ -35,12 +64,16 @@ pub fn of_run(record: &Record, writes: Writes) -> Vec<Step> {
             && write.position.resource != "serviceaccounts/token"
             && (writes == Writes::All || write.writer == Writer::Client || !is_report(&write.position.resource))
     };
-    record
-        .writes
-        .iter()
-        .filter(is_step)
-        .map(|write| Step { position: write.position.clone(), text: describe(write) })
-        .collect()
+    let step = |write: &Write| Step {
+        position: write.position.clone(),
+        text: describe(write),
+        object: write.object.clone(),
+        by_client: write.writer == Writer::Client,
+        is_after_client: record.client.as_ref().is_some_and(|client| write.at > client.to),
+    };
+    let is_early = |step: &Step| step.by_client || client == ClientKind::Commands;
+    let (early, late): (Vec<Step>, Vec<Step>) = record.writes.iter().filter(is_step).map(step).partition(is_early);
+    [early, late].concat()
 }
 
 fn describe(Write { position, writer, object, replicas, .. }: &Write) -> String {

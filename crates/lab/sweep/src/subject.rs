@@ -1,27 +1,46 @@
 //! Makes the scenario of a sweep if the user has written none.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
-use serde_json::{Value, json};
+use anyhow::{Context, bail};
+use serde_json::{Map, Value, json};
 use squall_api::manifest;
-use squall_lab::scenario::{Ctl, Exit, Scenario, Step, built_in, command_line};
+use squall_lab::scenario::{Apply, Arm, Client, ClusterConfig, Condition, Images, Objects, Scenario, Step, built_in};
 
-/// The requests per second. Even a second without one pod of three then loses some.
-const RATE: u32 = 10;
+use crate::update::Update;
 
-/// Manifests, and a command that updates their objects.
-pub struct Manifests<'a> {
-    /// Files and directories, relative to the working directory.
-    pub paths: &'a [PathBuf],
-    /// The arguments of `squall`.
-    pub command: &'a [String],
-    /// The Service that gets requests. By default, it is the first one with a selector.
-    pub service: Option<&'a str>,
-    /// By default, the first namespace that the manifests name.
-    pub namespace: Option<&'a str>,
-    /// The namespace if they name none.
-    pub fallback_namespace: &'a str,
+/// How long the workloads may take to settle. It is ten minutes of cluster time, the default deadline of a rollout.
+const SETTLE: Duration = Duration::from_secs(60);
+
+/// What the cluster has before the update.
+#[derive(Debug, Default)]
+pub struct Manifests {
+    /// The objects that the others need, such as definitions of kinds.
+    pub preparation: Vec<Value>,
+    /// The user's objects, and stand-ins for those that they refer to.
+    pub objects: Vec<Value>,
+    /// The entries of the image catalog.
+    pub images: Vec<Map<String, Value>>,
+    /// The number of nodes, if the user has described them.
+    pub nodes: Option<usize>,
+}
+
+/// An update from the command line.
+pub struct Subject {
+    /// What is applied first.
+    pub manifests: Manifests,
+    /// The command that then installs the old version.
+    pub install: Option<Step>,
+    /// The command that updates it.
+    pub command: Step,
+    /// The default namespace of the commands.
+    pub namespace: String,
+    /// How long each command may take.
+    pub timeout: Duration,
+    /// The working directory.
+    pub dir: PathBuf,
 }
 
 /// Returns the two kinds of update in the chapter. The built-in files must have been unpacked into `dir`.
@@ -29,32 +48,62 @@ pub fn chapter(dir: &Path) -> anyhow::Result<Scenario> {
     Scenario::read(include_str!("chapter.yaml"), "chapter", &built_in::scenario_dir(dir)).map_err(anyhow::Error::msg)
 }
 
-impl Manifests<'_> {
-    /// Returns a scenario that applies the manifests, and then runs the command under load.
-    pub fn scenario(&self) -> anyhow::Result<Scenario> {
-        let mut objects = Vec::new();
-        let mut apply = vec!["apply".to_owned()];
-        for path in self.paths {
-            objects.extend(read(path).with_context(|| format!("reading {}", path.display()))?);
-            apply.extend(["-f".to_owned(), path.to_string_lossy().into_owned()]);
-        }
-        let named = objects.iter().map(|object| manifest::meta(object, "namespace")).find(|name| !name.is_empty());
-        let first = objects.iter().find(|object| object["kind"] == "Service" && object["spec"]["selector"].is_object());
-        let service = self.service.or(first.map(|service| manifest::meta(service, "name")));
-        let command = match self.command {
-            [program, rest @ ..] if ["kubectl", "squall", "ctl"].contains(&program.as_str()) => rest,
-            command => command,
+impl Subject {
+    /// Returns the update. It sends no requests yet.
+    #[must_use]
+    pub fn update(self) -> Update {
+        let Self { manifests, install, command, namespace, timeout, dir } = self;
+        let Manifests { preparation, objects, images, nodes } = manifests;
+        let named: BTreeSet<&str> = objects.iter().map(|object| manifest::meta(object, "namespace")).collect();
+        let namespaces = named.into_iter().filter(|name| !name.is_empty() && *name != namespace);
+        let namespaces =
+            namespaces.map(|name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}));
+        let preparation: Vec<Value> = namespaces.chain(preparation).collect();
+        let settled = Condition::AllSettled { promote: true };
+        let steps = [apply(preparation), apply(objects), install].into_iter().flatten().collect();
+        let arm = Arm {
+            name: "update".to_owned(),
+            namespace: Some(namespace),
+            steps: vec![Step::Client(Client::new(steps, timeout)), Step::until(settled.clone(), SETTLE)],
+            expect: Vec::new(),
+            clients_may_fail: false,
+            never_fewer: Vec::new(),
         };
-        let step = Step::Ctl(Ctl { args: command.to_vec(), background: None, exit: Exit::Success });
-        ensure!(step.is_mutating(), "the command changes nothing; name an update, like: apply -f v2.yaml");
-        let command = command_line::join(command);
-        let mut steps = vec![json!({"ctl": command_line::join(&apply)}), json!({"await": "settled"})];
-        steps.extend(service.map(|service| json!({"load": {"service": service, "rate": RATE}})));
-        steps.push(json!(step));
-        let arm = json!({"name": "update", "namespace": self.namespace.or(named).unwrap_or(self.fallback_namespace), "steps": steps});
-        let file = json!({"name": "manifests", "title": command, "explain": "", "cluster": {"lean": true}, "limit": "10m", "arms": [arm]});
-        let dir = std::env::current_dir().context("finding the working directory")?;
-        Scenario::read(&file.to_string(), "the command line", &dir).map_err(anyhow::Error::msg)
+        let usual = ClusterConfig { lean: true, late_services: true, ..ClusterConfig::default() };
+        let setup = Scenario {
+            name: "manifests".to_owned(),
+            title: command.to_string(),
+            explain: String::new(),
+            cluster: ClusterConfig { nodes: nodes.unwrap_or(usual.nodes), ..usual },
+            limit: timeout.saturating_add(2 * SETTLE),
+            settle: SETTLE,
+            mutant: None,
+            arms: vec![arm],
+            faults_may_miss: true,
+            images: (!images.is_empty()).then_some(Images::Inline(images)),
+            dir,
+        };
+        let client = Client { optional: true, repair: vec![command.clone()], ..Client::new(vec![command], timeout) };
+        Update { name: "update".to_owned(), setup, client, settled, expect: Vec::new() }
+    }
+}
+
+fn apply(objects: Vec<Value>) -> Option<Step> {
+    let objects: Vec<_> = objects.into_iter().filter_map(|object| object.as_object().cloned()).collect();
+    (!objects.is_empty()).then_some(Step::Apply(Apply { objects: Objects::Many(objects), background: None }))
+}
+
+impl Manifests {
+    /// Reads plain manifests, without any stand-ins.
+    pub fn read(paths: &[PathBuf]) -> anyhow::Result<Self> {
+        let objects = paths.iter().map(|path| read(path).with_context(|| format!("reading {}", path.display())));
+        Ok(Self { objects: objects.collect::<anyhow::Result<Vec<_>>>()?.concat(), ..Self::default() })
+    }
+
+    /// Returns the first namespace that the objects name.
+    #[must_use]
+    pub fn namespace(&self) -> Option<&str> {
+        self.objects.iter().map(|object| manifest::meta(object, "namespace")).find(|name| !name.is_empty())
     }
 }
 

@@ -2,31 +2,50 @@
 
 use std::time::Duration;
 
-use squall_lab::faults::{CommandState, Fault, LoseResponse};
+use squall_cluster::Role;
+use squall_lab::faults::{Fault, LoseResponse};
 use squall_lab::random::with_faults;
 use squall_lab::scenario::{
-    Arm, Await, ClusterConfig, Condition, Expectation, FaultStep, Healing, Recording, Scenario, StartRecording, Step,
-    Trigger,
+    Arm, Await, Barrier, Client, Condition, Expectation, FaultStep, Healing, Load, Recording, Scenario, StartLoad,
+    StartRecording, Step, Trigger,
 };
 use squall_lab::tap::Position;
 
-use crate::row::{Lasts, Row};
+use crate::row::{ClientKind, Lasts, Row};
+use crate::services::ServiceName;
 
 /// How long the workloads must stay settled at the end. A member that has just been healed may still have news.
 const STAYS_SETTLED: Duration = Duration::from_millis(500);
+/// The requests per second. A pod that exits before the nodes know of that then loses some.
+const RATE: u32 = 50;
+/// How long a Service with ready pods may take to respond.
+const FIRST_RESPONSE: Duration = Duration::from_secs(10);
 
 /// One arm of a scenario, without its own faults.
 pub struct Update {
     /// The name of the arm.
     pub name: String,
-    /// The scenario up to the start of the update.
+    /// The scenario up to the start of the update. Its first arm is the one that goes on.
     pub setup: Scenario,
-    /// The remaining steps. Their commands run in the background, where a fault can reach them.
-    steps: Vec<Step>,
-    /// The end of each command that the update waits for.
-    ends: Vec<Condition>,
-    expect: Vec<Expectation>,
+    /// The remaining steps, and their repair.
+    pub client: Client,
+    /// What holds when the update has finished.
+    pub settled: Condition,
+    /// The arm's own expectations.
+    pub expect: Vec<Expectation>,
 }
+
+/// Which cluster a run gets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Size {
+    /// The one that the scenario describes.
+    Full,
+    /// Only the redundant members and the links that the faults need.
+    Needed,
+}
+
+/// One run: the part that it shares with others, and the whole.
+pub type Stages = [Scenario; 2];
 
 impl Update {
     /// Returns the update of each arm. It starts with the first change after `load`, or else with the last change.
@@ -36,77 +55,128 @@ impl Update {
     }
 
     fn of(scenario: &Scenario, mut arm: Arm) -> Result<Self, String> {
-        if scenario.cluster.checkers > 0 && arm.namespace() == "default" {
-            return Err("the clients that check the store write in the namespace default, so the update needs another"
-                .to_owned());
-        }
         let load = arm.steps.iter().position(|step| matches!(step, Step::Load(_)));
         let after_load = load.and_then(|load| Some(load + arm.steps[load..].iter().position(Step::is_mutating)?));
         let start = after_load.or_else(|| arm.steps.iter().rposition(Step::is_mutating));
         let start =
             start.ok_or_else(|| format!("the arm {} changes nothing, so it has no update to sweep", arm.name))?;
-        let wait = |condition, within| Step::Await(Await { condition, within, optional: true, fail_fast: false });
-        let (mut steps, mut ends) = (Vec::new(), Vec::new());
-        for mut step in arm.steps.split_off(start) {
-            let is_change = step.is_mutating();
-            let background = match &mut step {
-                Step::Ctl(ctl) => Some(&mut ctl.background),
-                Step::Apply(apply) => Some(&mut apply.background),
-                // What a fault keeps from happening shows in the final state.
-                Step::Await(Await { optional, .. }) => {
-                    *optional = true;
-                    None
-                }
-                _ => None,
-            };
-            let is_awaited = background.as_ref().is_some_and(|name| name.is_none());
-            let name = background
-                .filter(|_| is_awaited || is_change)
-                .map(|name| name.get_or_insert(format!("command-{}", ends.len() + 1)).clone());
-            let end = name.map(|name| Condition::Command { name, is: CommandState::Ended });
-            steps.push(step);
-            steps.extend(end.clone().filter(|_| is_awaited).map(|end| wait(end, scenario.limit)));
-            ends.extend(end);
-        }
-        steps.extend([wait(Condition::All(ends.clone()), scenario.limit), wait(Condition::Settled, scenario.settle)]);
-        let mut expect =
-            vec![Expectation { condition: Condition::Settled, within: scenario.settle, stays: STAYS_SETTLED }];
-        expect.append(&mut arm.expect);
-        let name = arm.name.clone();
-        let cluster = ClusterConfig { links: true, ..scenario.cluster.clone() };
-        Ok(Self {
-            name,
-            setup: Scenario { cluster, faults_may_miss: true, arms: vec![arm], ..scenario.clone() },
-            steps,
-            ends,
-            expect,
-        })
+        let flatten = |step| match step {
+            Step::Client(client) => client.steps,
+            // What a fault keeps from happening shows in the final state.
+            Step::Await(wait) => vec![Step::Await(Await { optional: true, ..wait })],
+            other => vec![other],
+        };
+        let steps: Vec<Step> = arm.steps.split_off(start).into_iter().flat_map(flatten).collect();
+        let within = scenario.limit;
+        let (name, expect) = (arm.name.clone(), std::mem::take(&mut arm.expect));
+        let setup = Scenario { faults_may_miss: true, arms: vec![arm], ..scenario.clone() };
+        let client = Client { optional: true, repair: steps.clone(), ..Client::new(steps, within) };
+        Ok(Self { name, setup, client, settled: Condition::Settled, expect })
     }
 
-    /// Returns the whole scenario, with these faults at these writes.
+    /// Returns what runs the update.
     #[must_use]
-    pub fn with(&self, strikes: &[(&Row, &Position)]) -> Scenario {
+    pub fn client_kind(&self) -> ClientKind {
+        let has_program = self.client.steps.iter().any(|step| matches!(step, Step::Program(_)));
+        if has_program { ClientKind::Program } else { ClientKind::Commands }
+    }
+
+    /// Sends requests to these Services, and to no others. An arm has one load, so each Service gets an arm.
+    pub fn send_requests(&mut self, services: &[ServiceName]) {
+        let [deployed, loaded] = ["deployed", "loaded"].map(|name| Step::Barrier(Barrier { name: name.to_owned() }));
+        self.setup.arms.truncate(1);
+        for arm in &mut self.setup.arms {
+            arm.steps.retain(|step| !matches!(step, Step::Barrier(_)));
+            arm.steps.extend([deployed.clone(), loaded.clone()]);
+        }
+        self.setup.arms.extend(services.iter().map(|service| {
+            let load = Load { rate: Some(RATE), ..Load::new(&service.name, 1) };
+            Arm {
+                name: format!("service/{service}"),
+                namespace: Some(service.namespace.clone()),
+                steps: vec![deployed.clone(), Step::Load(StartLoad { load, within: FIRST_RESPONSE }), loaded.clone()],
+                expect: Vec::new(),
+                clients_may_fail: false,
+                never_fewer: Vec::new(),
+            }
+        }));
+    }
+
+    /// Returns the run that lists all writes.
+    #[must_use]
+    pub fn without_faults(&self, size: Size) -> Stages {
+        let record = Step::Record(StartRecording { record: Recording::Writes });
+        self.stages(vec![record, Step::Client(Client { repair: Vec::new(), ..self.client.clone() })], size)
+    }
+
+    /// Returns the run with these faults at these writes.
+    #[must_use]
+    pub fn with(&self, strikes: &[(&Row, &Position)], size: Size) -> Stages {
         let faults = strikes.iter().zip(1..).map(|((row, position), number)| {
-            let healing = match row.lasts {
-                Lasts::For(time) => Healing::After(time),
-                Lasts::UntilClientEnds => Healing::When(Condition::All(self.ends.clone())),
-            };
             let write = (*position).clone();
             let (fault, trigger, healing) = match &row.fault {
                 // This fault finds its write by itself.
                 Fault::LoseResponse(_) => (Fault::LoseResponse(LoseResponse { write }), Trigger::Now, Healing::AtEnd),
-                fault => (fault.clone(), Trigger::At(write), healing),
+                fault => (fault.clone(), Trigger::At(write), healing(row)),
             };
             Step::Fault(Box::new(FaultStep { name: format!("fault-{number}"), fault, trigger, healing }))
         });
-        let mut scenario = self.setup.clone();
-        // Every step has its own limit, and several may run out if an update is left half done.
-        scenario.limit = scenario.limit.saturating_mul(self.steps.len().try_into().unwrap_or(u32::MAX));
-        if let Some(arm) = scenario.arms.first_mut() {
-            arm.steps.push(Step::Record(StartRecording { record: Recording::Writes }));
-            arm.steps.extend(faults.chain(self.steps.iter().cloned()));
-            arm.expect.clone_from(&self.expect);
-        }
-        scenario
+        let record = Step::Record(StartRecording { record: Recording::ClientWrites });
+        self.stages([record].into_iter().chain(faults).chain([Step::Client(self.client.clone())]).collect(), size)
     }
+
+    /// Returns the run that has the fault of a row, but no update.
+    #[must_use]
+    pub fn without_update(&self, row: &Row, size: Size) -> Stages {
+        let (name, fault) = ("fault-1".to_owned(), row.fault.clone());
+        let step = FaultStep { name, fault, trigger: Trigger::Now, healing: healing(row) };
+        let mut stages = self.stages(vec![Step::Fault(Box::new(step))], size);
+        stages[1].arms.iter_mut().for_each(|arm| arm.expect.truncate(1));
+        stages
+    }
+
+    fn stages(&self, steps: Vec<Step>, size: Size) -> Stages {
+        let (mut setup, mut whole) = (self.setup.clone(), self.setup.clone());
+        let (condition, within) = (self.settled.clone(), setup.settle);
+        // The client may use its time twice. Each further step has its own limit too.
+        whole.limit = [whole.limit, self.client.within, self.client.within, within]
+            .into_iter()
+            .fold(within, Duration::saturating_add);
+        for arm in &mut whole.arms {
+            arm.expect = vec![Expectation { condition: condition.clone(), within, stays: STAYS_SETTLED }];
+        }
+        if let Some(arm) = whole.arms.first_mut() {
+            arm.steps.extend(steps);
+            arm.steps.push(Step::Await(Await { condition, within, optional: true, fail_fast: false }));
+            arm.expect.extend(self.expect.iter().cloned());
+        }
+        if size == Size::Needed {
+            reduce(&mut whole);
+        } else {
+            whole.cluster.links = true;
+        }
+        setup.cluster = whole.cluster.clone();
+        [setup, whole]
+    }
+}
+
+const fn healing(row: &Row) -> Healing {
+    match row.lasts {
+        Lasts::For(time) => Healing::After(time),
+        Lasts::UntilClientEnds => Healing::AtEnd,
+    }
+}
+
+/// Removes the members and the links that no fault needs.
+fn reduce(scenario: &mut Scenario) {
+    let hits = |role| scenario.faults().flat_map(|(_, step)| step.fault.victims()).any(|victim| victim.has_role(role));
+    let (hits_apiserver, hits_controllers) = (hits(Role::Apiserver), hits(Role::ControllerManager));
+    scenario.cluster.links = hits_apiserver;
+    if !hits_apiserver {
+        scenario.cluster.apiservers = 1;
+    }
+    if !hits_apiserver && !hits_controllers {
+        scenario.cluster.controller_managers = 1;
+    }
+    scenario.cluster.links = scenario.needs_real_connections();
 }

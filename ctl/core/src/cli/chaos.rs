@@ -1,6 +1,5 @@
 //! The flags of `squall chaos`.
 
-use std::num::NonZero;
 use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
@@ -10,9 +9,11 @@ use squall_cluster::{Recovery, TimingProfile};
 use squall_lab::help::{examples, examples_below};
 use squall_lab::runner::Backend;
 pub use squall_lab::series::Shard;
+use squall_sweep::mark::FailOn;
 
 use super::lab::StatusOutput;
 use super::scope::DIR;
+use super::sweep::SweepArgs;
 
 #[derive(Debug, Subcommand)]
 pub enum ChaosCommand {
@@ -46,12 +47,15 @@ pub enum ChaosCommand {
     /// Repeat an update with each fault at each of its steps, and draw a map
     ///
     /// A step is a write by the client or by a controller. Without arguments, this compares "rolling-update" with a
-    /// Deployment.
+    /// Deployment. Any other program runs in a sandbox, with a copy of the working directory and access only to the cluster
+    /// of its cell.
     #[command(after_help = examples_below(
         "Exit codes: 0 if every update finished without a loss, 3 if one lost requests or was left half done, 4 if a run \
          was inconclusive, 1 if an invariant or an expectation did not hold.",
         &[
-            "chaos sweep --report map.html",
+            "chaos sweep --quick --report map.html",
+            "chaos sweep --quick --install 'helm install web ./old' -- helm upgrade web ./new",
+            "chaos sweep -f old/ --fail-on needs-person -- ./deploy.sh",
             "chaos sweep -f web.yaml -- set image deployment/web web=web:v2",
             "chaos sweep my-scenario.yaml --pairs --time-limit 10m",
             "chaos sweep --cell rolling-update/cut-client@9 --backend processes",
@@ -87,78 +91,6 @@ pub enum ChaosCommand {
         ],
     ))]
     Replay(ReplayArgs),
-}
-
-#[derive(Debug, Args)]
-pub struct SweepArgs {
-    /// Name of a built-in scenario, or path to a scenario file
-    ///
-    /// Each arm is swept alone, without its own faults. Its update starts with the first change after its "load" step, or
-    /// else with its last change.
-    #[arg(conflicts_with = "filename")]
-    pub scenario: Option<String>,
-    /// Sweep only the arm with this name
-    #[arg(long, value_name = "NAME")]
-    pub arm: Option<String>,
-    /// File or directory with the manifests to start from
-    #[arg(short, long, value_name = "PATH", requires = "update")]
-    pub filename: Vec<PathBuf>,
-    /// Service to send requests to [default: the first in the manifests]
-    #[arg(long, value_name = "NAME", requires = "filename")]
-    pub service: Option<String>,
-    /// Command that updates the objects in the manifests, like: apply -f v2.yaml
-    #[arg(last = true, requires = "filename")]
-    pub update: Vec<String>,
-    /// Fault to try: a row of the map, or any fault of a scenario, like "kill: 1 of pods" [default: all rows]
-    #[arg(long)]
-    pub fault: Vec<String>,
-    /// How long the faults last [default: 3s, and 6s on a node]
-    #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
-    pub duration: Option<Duration>,
-    /// Try every pair of faults, at the same step or at two
-    #[arg(long)]
-    pub pairs: bool,
-    /// Also strike at the writes of statuses and endpoints
-    #[arg(long)]
-    pub all_writes: bool,
-    /// Also check the store's reads, writes and watches, and take no shortcut in the simulation
-    #[arg(long)]
-    pub check_store: bool,
-    /// Run only this many cells, chosen at random
-    #[arg(long, value_name = "COUNT")]
-    pub sample: Option<NonZero<usize>>,
-    /// Start no further cell after this time
-    #[arg(long, value_name = "DURATION", value_parser = squall_api::duration::parse)]
-    pub time_limit: Option<Duration>,
-    /// Run only one shard of the cells, like 1/4
-    #[arg(long, value_name = "INDEX/TOTAL")]
-    pub shard: Option<Shard>,
-    /// Run only this cell, like deployment/kill-node@4, and report it as "chaos run" does
-    #[arg(long, value_name = "ID", conflicts_with_all = ["sample", "time_limit", "shard"])]
-    pub cell: Option<String>,
-    /// Open the run of the cell in the web UI
-    #[arg(long, requires = "cell", conflicts_with = "output")]
-    pub ui: bool,
-    /// Keep the cluster directory of the cell, with its logs
-    #[arg(long, requires = "cell")]
-    pub keep: bool,
-    /// Where the cells run
-    #[arg(long, value_enum, default_value_t = Backend::Simulation)]
-    pub backend: Backend,
-    /// Seed of the simulation and of the order of the cells [default: 1]
-    #[arg(long)]
-    pub seed: Option<u64>,
-    /// With "kubernetes", recover from faults as Kubernetes does, whatever the scenario says
-    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
-    pub recovery: Option<Recovery>,
-    /// Disable one safety mechanism, to verify that the sweep finds the consequences
-    #[arg(long, value_name = "MUTANT")]
-    pub mutant: Option<String>,
-    #[command(flatten)]
-    pub outputs: ReportArgs,
-    /// Output format
-    #[arg(short, long, value_enum)]
-    pub output: Option<StatusOutput>,
 }
 
 #[derive(Debug, Args)]
@@ -321,6 +253,9 @@ pub struct MergeArgs {
     /// Files written by --results
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
+    /// For a sweep, exit with 3 only for these results [default: all]
+    #[arg(long, value_name = "RESULT", value_enum, value_delimiter = ',')]
+    pub fail_on: Vec<FailOn>,
     #[command(flatten)]
     pub outputs: ReportArgs,
     /// Output format

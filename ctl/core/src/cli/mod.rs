@@ -22,6 +22,7 @@ pub mod samples;
 mod scope;
 mod set;
 mod snapshot;
+mod sweep;
 mod tools;
 mod top;
 mod ui;
@@ -43,7 +44,7 @@ pub use access::{
 };
 pub use chaos::{
     ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, FaultNumber, JudgeArgs, MergeArgs, ReplayArgs,
-    ReportArgs, Seeds, Shard, SweepArgs,
+    ReportArgs, Seeds, Shard,
 };
 pub use cluster::{
     AddArgs, CertificatesArgs, ClusterCommand, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole,
@@ -77,6 +78,7 @@ pub use rollout::{
 pub use scope::{Scope, hide_unused_flags};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
+pub use sweep::SweepArgs;
 pub use tools::{ToolArgs, define_tools, not_in_this_build};
 pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};

@@ -130,7 +130,7 @@ fn linux_command(command: &Command) -> Option<&'static str> {
         Command::Chaos(ChaosCommand::Run(args)) if args.backend == Backend::Processes => {
             "chaos run --backend processes"
         }
-        Command::Chaos(ChaosCommand::Sweep(args)) if args.backend == Backend::Processes => {
+        Command::Chaos(ChaosCommand::Sweep(args)) if args.backend == Some(Backend::Processes) => {
             "chaos sweep --backend processes"
         }
         Command::Chaos(ChaosCommand::Sweep(args)) if args.ui => "chaos sweep --ui",

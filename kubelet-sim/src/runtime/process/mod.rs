@@ -8,12 +8,14 @@
 //! - `console` handles the standard streams.
 //! - `monitor` tracks the container's resource usage.
 //! - `net_proxy` connects a pod's sandbox to the cluster network.
+//! - `client` runs a program that is no pod, but a client of the cluster.
 //!
 //! The sandbox itself is implemented in [`squall_sandbox`]. In a portable build, `portable.rs` replaces this module.
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulation runs no real programs")]
 
 mod account;
+mod client;
 mod confinement;
 mod console;
 mod invocation;
@@ -50,6 +52,7 @@ use super::log::Log;
 use super::usage::Meter;
 use crate::catalog::StopSignal;
 pub use account::InvalidUser;
+pub use client::run_client;
 use confinement::Confinement;
 use console::{Console, Streams};
 use launch_plan::LaunchPlan;

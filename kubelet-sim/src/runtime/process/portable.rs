@@ -13,7 +13,7 @@ use bytes::Bytes;
 use squall_image::{Image, PullPolicy};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
-use squall_server::flags::ProcessImages;
+use squall_server::flags::{ClientFlags, ProcessImages};
 use tokio::sync::{mpsc, watch};
 
 use crate::runtime::control::{Control, Exit};
@@ -39,6 +39,12 @@ pub struct RealImage {
 /// Fails, because no feature of the sandbox is available.
 pub fn check_sandbox(_: SandboxFeature) -> anyhow::Result<()> {
     Ok(squall_platform::linux::require("running a real container")?)
+}
+
+/// Fails, because there is no sandbox.
+pub fn run_client(_: &ClientFlags) -> anyhow::Result<u8> {
+    squall_platform::linux::require("running a program as a client")?;
+    Ok(0)
 }
 
 pub fn start(supervisors: &LazySupervisor, _: &ProcessSpec) -> io::Result<RunningProcess> {

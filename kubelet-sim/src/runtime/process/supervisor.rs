@@ -140,7 +140,8 @@ impl Supervisor {
         Ok(supervisor)
     }
 
-    fn start(confinement: Confinement) -> io::Result<Self> {
+    /// Starts a supervisor without checking that its confinement works.
+    pub fn start(confinement: Confinement) -> io::Result<Self> {
         let (helper, ids) = if confinement == Confinement::Namespaces {
             let (helper, ids) = Helper::start_as_root()?;
             helper.perform(&Task::EnterPidNamespace)?;
@@ -188,7 +189,7 @@ impl Supervisor {
     }
 
     /// Sends a request, and returns the socket on which the response arrives.
-    fn send_request(&self, request: &Request, fds: &[BorrowedFd<'_>]) -> io::Result<UnixStream> {
+    pub fn send_request(&self, request: &Request, fds: &[BorrowedFd<'_>]) -> io::Result<UnixStream> {
         let (local, remote) = socket_pair()?;
         wire::send(&self.helper.lock().socket, &(), &[remote.as_fd()])?;
         drop(remote);
@@ -233,7 +234,13 @@ impl Supervisor {
         self.launch_in(launch, isolation_fds, target)
     }
 
-    fn launch_in(&self, launch: &Launch, isolation_fds: &[OwnedFd], target: Option<&OwnedFd>) -> io::Result<Launched> {
+    /// Starts a program with the descriptors that its isolation needs.
+    pub fn launch_in(
+        &self,
+        launch: &Launch,
+        isolation_fds: &[OwnedFd],
+        target: Option<&OwnedFd>,
+    ) -> io::Result<Launched> {
         let pid_mode = match (&launch.isolation, target) {
             (Isolation::Plain | Isolation::Landlock(_), _) => PidMode::Host,
             (Isolation::NewContainer(..) | Isolation::ExistingContainer(_), Some(_)) => PidMode::Shared,

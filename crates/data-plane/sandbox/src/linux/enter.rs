@@ -19,7 +19,7 @@ use rustix::thread::{
 
 use super::id_map::IdMaps;
 use super::streams::Streams;
-use super::wire::{self, Base, Identity, Isolation, Launch};
+use super::wire::{self, Base, Identity, Isolation, Launch, Network};
 use super::{landlock, namespaces, privileges, root, seccomp};
 
 /// Executes the program requested by the runtime that is connected to standard input. Reports any failure to the
@@ -72,12 +72,17 @@ fn enter_container(launch: &Launch, fds: Vec<OwnedFd>) -> anyhow::Result<Vec<Str
     match &launch.isolation {
         Isolation::Plain | Isolation::Landlock(_) => Ok(Vec::new()),
         Isolation::NewContainer(root_spec, identity) => {
-            let pod_namespaces: [OwnedFd; 4] = fds.try_into().map_err(|_| wire::missing_descriptors())?;
-            for namespace in pod_namespaces {
+            if fds.len() != namespaces::names(root_spec.network).len() {
+                return Err(wire::missing_descriptors().into());
+            }
+            for namespace in fds {
                 move_into_link_name_space(namespace.as_fd(), None).context("entering the pod")?;
             }
             let warnings = root::build(root_spec, identity, &launch.dir)?;
             enter_user_namespace(identity)?;
+            if root_spec.network == Network::Host {
+                landlock::deny_abstract_sockets().context("applying Landlock")?;
+            }
             Ok(warnings)
         }
         Isolation::ExistingContainer(_) => {

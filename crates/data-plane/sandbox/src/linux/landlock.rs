@@ -75,6 +75,13 @@ pub(crate) fn restrict(access: &FileAccess, terminal: Option<BorrowedFd<'_>>) ->
     drop_capabilities().context("dropping capabilities")
 }
 
+/// Keeps this thread, and every process that it starts, from connecting to the abstract Unix sockets of other
+/// processes. Such sockets belong to a network namespace, and have no file. Does nothing before Linux 6.12.
+pub(crate) fn deny_abstract_sockets() -> anyhow::Result<()> {
+    Ruleset::default().scope(Scope::AbstractUnixSocket)?.create()?.restrict_self()?;
+    Ok(())
+}
+
 /// Returns the operations that a newer kernel would restrict and this kernel does not.
 pub fn unrestricted_operations() -> Vec<&'static str> {
     let strict = || Ruleset::default().set_compatibility(CompatLevel::HardRequirement);

@@ -12,7 +12,7 @@ use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space}
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 
 use super::netlink;
-use super::wire::{MAX_FDS, SandboxSpec};
+use super::wire::{MAX_FDS, Network, SandboxSpec};
 
 /// The address of the relay, a listener inside the sandbox. The runtime redirects all outgoing TCP connections to it,
 /// and forwards them to their destinations.
@@ -29,10 +29,7 @@ const PACKET_QUEUE_BYTES: usize = 4 << 20;
 /// Moves this thread into a new sandbox. Returns the namespace descriptors, followed by the socket that captures
 /// outgoing packets, the socket that injects packets, the relay listener, and a `sock_diag` socket.
 pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
-    let flags = UnshareFlags::NEWNET | UnshareFlags::NEWUTS | UnshareFlags::NEWIPC | UnshareFlags::NEWNS;
-    unshare(flags).context("creating namespaces")?;
-    mount_change("/", MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC)
-        .context("disabling mount propagation to the host")?;
+    let mut fds = enter_new(Network::Sandbox)?;
     rustix::system::sethostname(spec.host_name.as_bytes()).context("setting the host name")?;
     if fs::exists("/proc/sys/net/ipv6")? {
         set_sysctl("net.ipv6.conf.default.disable_ipv6", "1")?;
@@ -43,11 +40,36 @@ pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
     netlink::configure_network(spec.address, *RELAY.ip()).context("configuring the network")?;
     spec.node_address.into_iter().try_for_each(allow_binding)?;
     spec.sysctls.iter().try_for_each(|(name, value)| set_sysctl(name, value))?;
-    let open_namespace = |name: &str| File::open(format!("/proc/thread-self/ns/{name}")).map(OwnedFd::from);
-    let mut fds = NAMESPACES.into_iter().map(open_namespace).collect::<io::Result<Vec<_>>>()?;
     fds.extend(sockets().context("opening the sandbox's sockets")?.map(OwnedFd::from));
     fds.push(netlink::open_sock_diag()?);
     Ok(fds)
+}
+
+/// Moves this thread into a new sandbox, and returns its namespaces. Its network has only a loopback device, so a
+/// connection to any other address fails at once.
+pub(crate) fn create_for_client(network: Network) -> anyhow::Result<Vec<OwnedFd>> {
+    let fds = enter_new(network)?;
+    if network == Network::Sandbox {
+        netlink::enable_loopback().context("configuring the network")?;
+    }
+    Ok(fds)
+}
+
+/// Returns the names of the namespaces of a sandbox.
+pub(crate) fn names(network: Network) -> &'static [&'static str] {
+    match network {
+        Network::Sandbox => &NAMESPACES,
+        Network::Host => &NAMESPACES[1..],
+    }
+}
+
+fn enter_new(network: Network) -> anyhow::Result<Vec<OwnedFd>> {
+    let mut flags = UnshareFlags::NEWUTS | UnshareFlags::NEWIPC | UnshareFlags::NEWNS;
+    flags.set(UnshareFlags::NEWNET, network == Network::Sandbox);
+    unshare(flags).context("creating namespaces")?;
+    mount_change("/", MountPropagationFlags::DOWNSTREAM | MountPropagationFlags::REC)
+        .context("disabling mount propagation to the host")?;
+    names(network).iter().map(|name| Ok(File::open(format!("/proc/thread-self/ns/{name}"))?.into())).collect()
 }
 
 /// Lets programs bind the address of their node.

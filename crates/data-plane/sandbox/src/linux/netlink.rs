@@ -73,6 +73,11 @@ pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()
     request(NEW_ROUTE, CREATE, [route, attribute(4, &POD_DEVICE.to_ne_bytes()), attribute(7, &pod.octets())].concat())
 }
 
+/// Brings up the loopback device of this thread's network namespace.
+pub(crate) fn enable_loopback() -> io::Result<()> {
+    exchange(open(None)?, NEW_LINK, CHANGE, &link(LOOPBACK, UP), &mut |_| {})
+}
+
 /// Assigns the node's address in this thread's network namespace. The address is a local destination only for packets
 /// from `localhost`. Other packets still leave the sandbox, and reach the node's own ports.
 ///

@@ -99,6 +99,9 @@ fn serve_all(control_socket: &UnixStream) {
 fn serve(connection: &UnixStream, children: &Children) -> io::Result<()> {
     match wire::receive(connection)? {
         (Request::CreateSandbox(plan), _) => wire::respond(connection, namespaces::create(&plan).map(|fds| ((), fds))),
+        (Request::CreateClientSandbox(network), _) => {
+            wire::respond(connection, namespaces::create_for_client(network).map(|fds| ((), fds)))
+        }
         (Request::Sockets, fds) => wire::respond(connection, namespaces::sockets_in(&fds).map(|sockets| ((), sockets))),
         (Request::ExceedsDiskLimit(volumes), _) => {
             wire::respond(connection, Ok((root::exceeds_disk_limit(&volumes), Vec::new())))

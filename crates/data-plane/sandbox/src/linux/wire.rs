@@ -47,6 +47,8 @@ pub enum Task {
 pub enum Request {
     /// Create a sandbox. The response carries its descriptors.
     CreateSandbox(SandboxSpec),
+    /// Create a sandbox for a client of the cluster. The response carries its namespaces.
+    CreateClientSandbox(Network),
     /// Open [`MAX_FDS`] TCP sockets in the network namespace attached to the request.
     Sockets,
     /// Check whether these volumes hold too much. The runtime cannot read the directories of a container's users.
@@ -67,6 +69,16 @@ pub struct SandboxSpec {
     pub host_name: String,
     /// The names and values of the sysctls to set.
     pub sysctls: Vec<(String, String)>,
+}
+
+/// The network of a container.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Network {
+    /// That of its sandbox.
+    #[default]
+    Sandbox,
+    /// That of the host. The sandbox then has no network namespace.
+    Host,
 }
 
 /// The PID namespace of a new process.
@@ -149,6 +161,8 @@ pub struct Root {
     pub resources: Resources,
     /// The directory that [`write_limits`](crate::write_limits) has filled, and updates while the container runs.
     pub limits_dir: Option<PathBuf>,
+    /// The network that the container uses.
+    pub network: Network,
 }
 
 /// The files that a container starts with.

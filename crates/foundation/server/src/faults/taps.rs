@@ -28,6 +28,9 @@ use crate::identity::Caller;
 /// The maximum number of queued messages in each direction.
 const QUEUE_CAPACITY: usize = 64;
 
+/// The value of [`Askers::writes_in`] that selects all namespaces, and what users write outside of any.
+pub const ANY_NAMESPACE: &str = "*";
+
 /// The steps of the tapped requests. The stream ends when the apiserver exits.
 pub type Steps = BoxStream<'static, Step>;
 
@@ -102,16 +105,18 @@ pub fn is_tapped(caller: &Caller, agent: &str, written: Option<&str>) -> bool {
     TAPS.is_any_open.load(Ordering::Acquire) && TAPS.open.lock().iter().any(matches)
 }
 
-/// Returns the namespace of a request, unless its verb only reads.
+/// Returns the namespace of a request that writes. Leaves out the routine writes of the cluster's components: Leases,
+/// Events, and objects without a namespace, such as Nodes.
 #[must_use]
-pub fn written_namespace<'a>(verb: &str, namespace: &'a str) -> Option<&'a str> {
-    (!matches!(verb, "get" | "list" | "watch")).then_some(namespace)
+pub fn written_namespace<'a>(user: &str, verb: &str, plural: &str, namespace: &'a str) -> Option<&'a str> {
+    let is_routine = user.starts_with("system:") && (namespace.is_empty() || matches!(plural, "leases" | "events"));
+    (!matches!(verb, "get" | "list" | "watch") && !is_routine).then_some(namespace)
 }
 
 /// Submits a step to each matching tap in turn, and returns the first verdict.
 pub async fn request_ruling(step: Step) -> Option<Verdict> {
     let call = step.call.as_ref()?;
-    let written = written_namespace(&call.verb, &call.namespace);
+    let written = written_namespace(&call.user, &call.verb, &call.plural, &call.namespace);
     let matches = |tap: &&Arc<Tap>| tap.matches(&call.user, &call.groups, &call.agent, written);
     let taps: Vec<Arc<Tap>> = TAPS.open.lock().iter().filter(matches).cloned().collect();
     for tap in taps {
@@ -158,7 +163,8 @@ impl Tap {
         (filter.user.is_empty() || filter.user == user)
             && (filter.group.is_empty() || groups.contains(&filter.group))
             && agent.contains(&filter.agent)
-            && (filter.writes_in.is_empty() || written == Some(&filter.writes_in))
+            && (filter.writes_in.is_empty()
+                || written.is_some_and(|namespace| [namespace, ANY_NAMESPACE].contains(&filter.writes_in.as_str())))
     }
 
     async fn request_ruling(&self, step: Step) -> Option<Verdict> {

@@ -9,6 +9,7 @@
 mod apiserver;
 mod arg_list;
 mod cidr;
+mod client;
 mod containers;
 mod controller_manager;
 mod fault;
@@ -29,6 +30,7 @@ mod tls;
 pub use apiserver::ApiserverFlags;
 pub use arg_list::{ArgList, long};
 pub use cidr::Cidr;
+pub use client::{ClientAccess, ClientFlags};
 pub use containers::{ContainerFlags, ProcessImages};
 pub use controller_manager::{ControllerManagerFlags, LEASE};
 pub use fault::FaultFlags;

@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 
-use super::fields::{OPAQUE, Path, dotted};
+use squall_lab::objects::fields::{OPAQUE, Path, dotted};
 
 /// The maximum number of characters of a value in a message.
 const MAX_VALUE_CHARS: usize = 80;

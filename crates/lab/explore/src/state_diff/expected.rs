@@ -3,12 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use squall_collections::Order;
-use squall_lab::objects::{Change, State};
-use squall_lab::tap::name_pattern;
+use squall_lab::objects::fields::{self, Path, dotted};
+use squall_lab::objects::{Aliases, Change, State};
 
-use super::aliases::Aliases;
 use super::difference::{Difference, Mismatch};
-use super::fields::{self, Path, dotted};
 use super::generated_keys::{ANY_KEY, GeneratedKeys};
 use super::judge::{self, Departure, Group};
 use crate::trace::{STEP_USER, Trace};
@@ -174,18 +172,9 @@ impl StateDiff {
 
     /// Returns the aliases of the objects created in `changes`.
     pub fn aliases(&self, changes: &[Change]) -> Aliases {
-        let mut aliases = Aliases::default();
-        for change in changes.iter().filter(|change| change.is_new) {
-            let kind = change.kind.info().kind;
-            let name = change.meta("name");
-            let mut alias = aliases.apply_to(&name_pattern(name, change.meta("generateName")));
-            if self.varying.contains(kind) && !alias.contains('*') && !self.stable.contains(&(kind, alias.clone())) {
-                alias = "*".to_owned();
-            }
-            aliases.0.extend((alias != name).then(|| (name.to_owned(), alias)));
-            aliases.0.insert(change.meta("uid").to_owned(), "*".to_owned());
-        }
-        aliases
+        Aliases::of(changes, |kind, name| {
+            self.varying.contains(kind) && !self.stable.contains(&(kind, name.to_owned()))
+        })
     }
 
     fn find_generated_keys(&self, traces: &[Trace]) -> BTreeMap<SnapshotKey, GeneratedKeys> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::fields::Path;
+use squall_lab::objects::fields::Path;
 
 /// Replaces a generated key in a path.
 pub const ANY_KEY: &str = "*";

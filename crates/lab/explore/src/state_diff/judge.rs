@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::difference::Mismatch;
-use super::fields::{OPAQUE, Path};
 use super::generated_keys::ANY_KEY;
+use squall_lab::objects::fields::{OPAQUE, Path};
 
 /// The objects that share a normalized name, such as `Pod default/web-*`.
 #[derive(Debug, Default, PartialEq, Eq)]

@@ -1,13 +1,11 @@
 //! Compares the objects of a run with those of the baseline runs, which have no faults. This module does no I/O.
 //!
-//! [`aliases`], [`fields`] and [`generated_keys`] remove what differs between any two runs: generated names, UIDs,
+//! [`squall_lab::objects`] and [`generated_keys`] remove what differs between any two runs: generated names, UIDs,
 //! timestamps, addresses and invented map keys. What still differs among the baseline runs is *noise*. [`judge`]
 //! decides for one phase what a run's objects prove despite the noise, and [`expected`] ties these parts together.
 
-mod aliases;
 mod difference;
 mod expected;
-mod fields;
 mod generated_keys;
 mod judge;
 #[cfg(test)]

@@ -39,7 +39,7 @@ impl Phase {
             },
             NoteKind::FaultInjected { name } => (name == CONTROLLER_LEADER_FAULT).then_some(Self::Leaderless),
             NoteKind::FaultHealed { name } => (name == CONTROLLER_LEADER_FAULT).then_some(Self::Rejoining),
-            NoteKind::LoadStarted | NoteKind::CommandFailed | NoteKind::Other => None,
+            NoteKind::LoadStarted | NoteKind::Other => None,
         }
     }
 

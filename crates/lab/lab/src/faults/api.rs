@@ -249,7 +249,8 @@ impl ApiFault {
 pub(super) async fn lose_response(write: &Position, context: &FaultContext<'_>) -> anyhow::Result<ActiveApiFault> {
     let rule =
         FaultRule::new(Action::LoseResponseToWrite, tap::Target { request: Some(write.clone()), ..Default::default() });
-    activate(rule, &Askers { writes_in: context.namespace.to_owned(), ..Askers::default() }, None, context).await
+    activate(rule, &Askers { writes_in: context.written_namespace().to_owned(), ..Askers::default() }, None, context)
+        .await
 }
 
 async fn activate(

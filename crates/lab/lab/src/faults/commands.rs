@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -17,9 +18,12 @@ use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
 use squall_collections::CollectMap;
 use squall_platform::time::Instant;
 use squall_server::faults::taps::Askers;
+use tokio_util::sync::CancellationToken;
 
 /// How long to wait for a command to exit.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How much of a command's output an error shows.
+const MAX_OUTPUT_BYTES: u64 = 64 << 10;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The background commands of an arm. Dropping this value kills them.
@@ -28,6 +32,10 @@ pub struct Commands {
     running: Mutex<BTreeMap<String, TrackedCommand>>,
     /// The client slot of each command that does not share the slot of the arm.
     slots: BTreeMap<String, usize>,
+    /// Whether the arm has a `client` step.
+    expects_client: AtomicBool,
+    /// Interrupts that step, while it runs.
+    client: Mutex<Option<CancellationToken>>,
 }
 
 struct TrackedCommand {
@@ -93,6 +101,25 @@ impl Commands {
     /// Returns the client slots of all commands that do not share the slot of the arm.
     pub fn slots(&self) -> impl Iterator<Item = usize> {
         self.slots.values().copied()
+    }
+
+    /// Declares that the arm has a `client` step.
+    pub fn expect_client(&self) {
+        self.expects_client.store(true, Ordering::Relaxed);
+    }
+
+    pub(super) fn expects_client(&self) -> bool {
+        self.expects_client.load(Ordering::Relaxed)
+    }
+
+    /// Registers the token that a fatal signal to the client cancels, or `None` once the client has ended.
+    pub fn set_client(&self, interruption: Option<CancellationToken>) {
+        *self.client.lock() = interruption;
+    }
+
+    /// Keeps the client from starting another step. Returns whether it was running.
+    pub(super) fn interrupt_client(&self) -> bool {
+        self.client.lock().as_ref().inspect(|interruption| interruption.cancel()).is_some()
     }
 
     fn running(&self) -> MutexGuard<'_, BTreeMap<String, TrackedCommand>> {
@@ -209,9 +236,15 @@ impl Commands {
         clients.map(|(name, _)| name.clone()).collect()
     }
 
-    /// Returns whether a command has exited with code 0.
-    pub fn has_succeeded(&self, name: &str) -> bool {
-        self.running().get_mut(name).and_then(TrackedCommand::exit_status).is_some_and(|status| status.code == 0)
+    /// Returns the exit code of a command that has ended. It is -1 if a signal killed the command.
+    pub fn exit_code(&self, name: &str) -> Option<i32> {
+        Some(self.running().get_mut(name)?.exit_status()?.code)
+    }
+
+    /// Returns what a command has printed.
+    pub fn output(&self, name: &str) -> String {
+        let output = self.running().get(name).map(|command| command.process.tail(MAX_OUTPUT_BYTES));
+        output.map(|read| read.unwrap_or_else(|error| format!("reading the output: {error}"))).unwrap_or_default()
     }
 
     /// Returns whether any command is running or will be restarted.

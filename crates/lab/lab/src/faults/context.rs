@@ -7,6 +7,7 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_active;
 use squall_client::{Api, Client, wait_for};
 use squall_cluster::{Cluster, End, MULTI_NODE, MemberName, Role, leaders};
+use squall_server::faults::taps::ANY_NAMESPACE;
 use tokio::sync::Mutex;
 
 use super::{Commands, LinkEnd, NotRunning, Victim};
@@ -46,6 +47,12 @@ fn busiest<'a>(nodes: impl Iterator<Item = &'a str>) -> Option<usize> {
 }
 
 impl FaultContext<'_> {
+    /// Returns the namespace whose writes can start a fault. A `client` step may write in any.
+    #[must_use]
+    pub fn written_namespace(&self) -> &str {
+        if self.commands.expects_client() { ANY_NAMESPACE } else { self.namespace }
+    }
+
     /// Returns the members that `victim` currently resolves to.
     pub async fn members(&self, victim: &Victim) -> anyhow::Result<Vec<MemberName>> {
         if let Some((_, members)) = self.resolved.iter().find(|(known, _)| known == victim) {

@@ -54,12 +54,6 @@ impl Kill {
     pub fn of(victim: Victim) -> Self {
         Self { victim: Target::Members(victim) }
     }
-
-    /// Returns whether the victim is a whole node.
-    #[must_use]
-    pub const fn is_of_node(&self) -> bool {
-        matches!(self.victim, Target::Members(Victim::Node(_) | Victim::BusiestNode))
-    }
 }
 
 impl From<Target> for Kill {

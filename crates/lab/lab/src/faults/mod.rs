@@ -284,6 +284,12 @@ impl Fault {
         )
     }
 
+    /// Returns whether the fault signals the client, or affects its links.
+    #[must_use]
+    pub fn is_on_client(&self) -> bool {
+        self.is_on_client_link() || matches!(self.injector(), Injector::Command(_, None))
+    }
+
     /// Returns whether a scenario with this fault needs the link proxy.
     #[must_use]
     pub fn needs_links(&self) -> bool {

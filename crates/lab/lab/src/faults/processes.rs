@@ -178,7 +178,9 @@ pub fn signal_command(
 ) -> anyhow::Result<CommandSignalFault> {
     let since = Instant::now();
     let names = name.map_or_else(|| commands.running_clients(), |name| vec![name.to_owned()]);
-    ensure!(!names.is_empty(), NotRunning("the client".to_owned()));
+    // A client may be between two commands.
+    let has_interrupted = name.is_none() && signal.healing == CommandHealing::Restart && commands.interrupt_client();
+    ensure!(has_interrupted || !names.is_empty(), NotRunning("the client".to_owned()));
     names.iter().try_for_each(|name| (signal.send)(commands, name))?;
     Ok(CommandSignalFault { signal, names, since })
 }
@@ -200,7 +202,11 @@ impl CommandSignalFault {
                 }
             }
         }
-        let text = describe(&format!("the command {}", self.names.join(", ")), self.signal.effect, self.since);
+        let victims = match self.names.as_slice() {
+            [] => "the client".to_owned(),
+            names => format!("the command {}", names.join(", ")),
+        };
+        let text = describe(&victims, self.signal.effect, self.since);
         Ok(Receipt { took_effect: true, failed: false, text })
     }
 }

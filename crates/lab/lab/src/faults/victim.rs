@@ -70,6 +70,12 @@ impl Victim {
         }
     }
 
+    /// Returns whether a selected member has this role.
+    #[must_use]
+    pub fn has_role(&self, role: Role) -> bool {
+        self.roles().contains(&role)
+    }
+
     /// Generates a victim that a random run may stop or freeze.
     pub fn generate(random: &mut Rng) -> Self {
         let victims = [

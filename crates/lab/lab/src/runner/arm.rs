@@ -14,6 +14,7 @@ use tokio::sync::{oneshot, watch};
 
 use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity, time_limit_of};
 use super::blocked::{self, Blocked, Workload};
+use super::client::ClientRun;
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
 use super::expectation;
@@ -23,8 +24,9 @@ use super::launcher::Launcher;
 use super::load::{self, StoppedLoad};
 use super::losses::LostConnections;
 use super::promotion::promote_pauses;
-use super::record::{NoteKind, summarize_requests};
+use super::record::summarize_requests;
 use super::state::Runner;
+use super::writes::Write;
 use super::{nodes, writes};
 use crate::argo;
 use crate::faults::Commands;
@@ -33,11 +35,11 @@ use crate::tap::Tap;
 
 /// Runs one arm and holds its progress.
 pub struct ArmRunner {
-    state: Arc<ArmState>,
-    arm: Arc<Arm>,
+    pub(super) state: Arc<ArmState>,
+    pub(super) arm: Arc<Arm>,
     /// The tasks of the faults that are pending or active.
     fault_tasks: JoinSet<()>,
-    directives: BTreeMap<String, watch::Sender<Directive>>,
+    pub(super) directives: BTreeMap<String, watch::Sender<Directive>>,
     /// The drains whose nodes have not been uncordoned yet.
     drained: Vec<Drain>,
     stopped: Option<Problem>,
@@ -45,11 +47,13 @@ pub struct ArmRunner {
     active_load: Option<LoadRecord>,
     stopped_load: Option<StoppedLoad>,
     steps: Vec<StepRecord>,
-    launcher: Launcher,
+    pub(super) launcher: Launcher,
     /// The reason why the current step's condition did not become true, if any.
     obstacle: Option<Obstacle>,
     /// Records the writes, once a step has asked for that.
-    writes: Option<Tap>,
+    tap: Option<Tap>,
+    /// What the last optional `client` step has done so far.
+    pub(super) client: Option<ClientRun>,
 }
 
 impl ArmRunner {
@@ -57,7 +61,7 @@ impl ArmRunner {
     /// which the arm's commands connect.
     pub fn new(runner: Arc<Runner>, arm: Arm, slot: usize) -> Self {
         let programs =
-            arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
+            arm.all_steps().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
         let slots = programs.filter_map(|name| Some((name.clone(), runner.allocate_client_slot()?))).collect();
         let state = Arc::new(ArmState {
             runner,
@@ -67,7 +71,7 @@ impl ArmRunner {
             slot,
             healed: watch::Sender::default(),
             expected_exits: arm.commands_expected_to_exit(),
-            has_programs: arm.steps.iter().any(|step| matches!(step, Step::Run(_))),
+            has_programs: arm.all_steps().any(|step| matches!(step, Step::Run(_))),
         });
         Self {
             launcher: Launcher::new(state.clone()),
@@ -81,7 +85,8 @@ impl ArmRunner {
             stopped_load: None,
             steps: Vec::new(),
             obstacle: None,
-            writes: None,
+            tap: None,
+            client: None,
         }
     }
 
@@ -108,6 +113,9 @@ impl ArmRunner {
                 .await
                 .context("disabling the built-in Rollout controller")?;
         }
+        if arm.steps.iter().any(|step| matches!(step, Step::Client(_))) {
+            state.commands.expect_client();
+        }
         let done = if self.stopped.is_some() { arm.steps.len() } else { self.steps.len() };
         for step in arm.steps.iter().skip(done) {
             let from = self.state.runner.now();
@@ -119,11 +127,8 @@ impl ArmRunner {
             if step.is_mutating() {
                 state.runner.catch_up().await;
             }
-            let gave_up = |error: &anyhow::Error| error.is::<TimeLimitExceeded>() || error.is::<Blocked>();
             let (missed, error) = match result {
-                Err(error) if error.is::<ToleratedFailure>() || (step.is_optional() && gave_up(&error)) => {
-                    (Some(format!("{error:#}")), None)
-                }
+                Err(error) if is_tolerated(step, &error) => (Some(format!("{error:#}")), None),
                 result => (None, result.err()),
             };
             missed.iter().for_each(|missed| state.note(format!("continued: {missed}")));
@@ -154,7 +159,7 @@ impl ArmRunner {
         self.direct_faults(Directive::Heal);
     }
 
-    async fn run_step(&mut self, step: &Step) -> anyhow::Result<()> {
+    pub(super) async fn run_step(&mut self, step: &Step) -> anyhow::Result<()> {
         match step {
             Step::Ctl(ctl) => self.launcher.run_ctl(ctl).await,
             Step::Run(run) => self.launcher.run_program(run).await,
@@ -163,10 +168,10 @@ impl ArmRunner {
             Step::AddNodes(step) => nodes::add(&self.state, step.count).await,
             Step::RemoveNode(step) => nodes::remove(&self.state, step).await,
             Step::ChaosMesh(step) => bail!("{} was not translated when the scenario was read", step.file),
-            Step::Record(_) => {
-                self.writes = Some(
-                    writes::tap(&*self.state.runner.cluster.lock().await, &self.state.namespace).await?.recording(),
-                );
+            Step::Record(step) => {
+                let context = self.state.fault_context();
+                let cluster = context.cluster.lock().await;
+                self.tap = Some(writes::record(&cluster, context.written_namespace(), step.record).await?);
                 Ok(())
             }
             Step::Await(step) => self.wait(step).await,
@@ -196,11 +201,13 @@ impl ArmRunner {
             }
             Step::Application(step) => super::application::run(&self.state.runner, step).await,
             Step::Resume(resume) => self.state.commands.resume(&resume.command),
+            Step::Client(client) => Box::pin(self.run_client(client)).await,
+            Step::Program(_) => bail!("a `program` must be a step of a `client`"),
         }
     }
 
     async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
-        if *condition == Condition::Settled {
+        if condition.is_settled() {
             // The state before the last write of a background command may look settled too.
             self.state.runner.catch_up().await;
         }
@@ -347,6 +354,12 @@ impl ArmRunner {
         }
     }
 
+    /// Ends the recording, and returns the writes.
+    pub(super) fn take_writes(&mut self) -> Vec<Write> {
+        let entries = self.tap.take().as_ref().map(Tap::take_entries).unwrap_or_default();
+        writes::list(&entries, &self.state.name, self.state.runner.start)
+    }
+
     /// Returns whether the arm has conditions that must hold at the end of the run.
     pub fn has_expectations(&self) -> bool {
         !self.arm.expect.is_empty()
@@ -355,11 +368,8 @@ impl ArmRunner {
     /// Stops the background commands, and returns the arm's record. The load must have been stopped.
     pub fn finish(self, expected: Vec<ExpectationResult>, losses: &LostConnections) -> ArmRecord {
         for (name, end) in self.state.commands.exited() {
-            let kind = if self.state.commands.has_succeeded(&name) { NoteKind::Other } else { NoteKind::CommandFailed };
-            self.state.note_event(kind, format!("{name} {end}"));
+            self.state.note(format!("{name} {end}"));
         }
-        let entries = self.writes.as_ref().map(Tap::take_entries).unwrap_or_default();
-        self.state.runner.writes.lock().extend(writes::list(&entries, &self.state.name, self.state.runner.start));
         let clients_may_fail = self.arm.clients_may_fail;
         let StoppedLoad { tally, requests, to } = self.stopped_load.unwrap_or_default();
         let requests = summarize_requests(tally, requests, self.state.runner.start, losses);
@@ -375,6 +385,11 @@ impl ArmRunner {
             floors: self.arm.never_fewer.clone(),
         }
     }
+}
+
+/// Returns whether the steps go on after one has failed.
+pub(super) fn is_tolerated(step: &Step, error: &anyhow::Error) -> bool {
+    error.is::<ToleratedFailure>() || (step.is_optional() && (error.is::<TimeLimitExceeded>() || error.is::<Blocked>()))
 }
 
 /// Returns lines that continue an error message.

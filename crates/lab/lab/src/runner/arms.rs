@@ -62,6 +62,9 @@ impl Arms {
         };
         let expected = join_all(arms.iter().map(|arm| arm.expectations(user_activity))).await;
         join_all(arms.iter_mut().map(ArmRunner::stop_load)).await;
+        for arm in &mut arms {
+            arm.conclude(scenario.settle).await?;
+        }
         let losses = LostConnections::read(&runner.cluster.lock().await.dir().join(LOSSES));
         Ok(arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected, &losses)).collect())
     }

@@ -22,7 +22,7 @@ impl Barriers {
     pub fn expect(&self, arms: &[Arm]) {
         self.0.send_modify(|barriers| {
             for arm in arms {
-                for step in &arm.steps {
+                for step in arm.all_steps() {
                     let Step::Barrier(step) = step else { continue };
                     let barrier = barriers.entry(step.name.clone()).or_default();
                     barrier.missing.extend((!barrier.arrived.contains(&arm.name)).then(|| arm.name.clone()));

@@ -22,7 +22,6 @@ use tokio::sync::{OnceCell, Semaphore};
 use super::options::RunOptions;
 use super::protocol::{Continuation, Ending};
 use super::record::Record;
-use super::run::needs_real_connections;
 use super::simulation::{self, Simulator};
 use super::state::Observer;
 use crate::scenario::Scenario;
@@ -53,6 +52,7 @@ pub struct Checkpoints {
     /// The removals of the directories of checkpoints. A file system may wait for the disk in each.
     removals: RefCell<Vec<JoinHandle<()>>>,
     created: Cell<usize>,
+    max_idle: usize,
 }
 
 struct Checkpoint {
@@ -73,7 +73,14 @@ impl Checkpoints {
             roots: RefCell::default(),
             removals: RefCell::default(),
             created: Cell::new(0),
+            max_idle: MAX_IDLE_CHECKPOINTS,
         }
+    }
+
+    /// Keeps at least this many checkpoints, for runs that come back to each of them.
+    #[must_use]
+    pub fn keeping(self, count: usize) -> Self {
+        Self { max_idle: self.max_idle.max(count), ..self }
     }
 
     /// Simulates the last of at least two stages, and judges it. The directory of `options` receives the files of all
@@ -86,7 +93,7 @@ impl Checkpoints {
         Box::pin(async move {
             let [first, .., last] = stages else { bail!("a branched run needs at least two stages") };
             ensure!(
-                needs_real_connections(&first.scenario) == needs_real_connections(&last.scenario),
+                first.scenario.needs_real_connections() == last.scenario.needs_real_connections(),
                 "the faults of the last stage need connections that the first stage has not opened"
             );
             let (_, record) = self.run_last(stages, options, &options.dir, Ending::Finish).await?;
@@ -168,7 +175,7 @@ impl Checkpoints {
             None => Rc::new(Checkpoint { key, paused: OnceCell::new() }),
         };
         let is_idle = |checkpoint: &Rc<Checkpoint>| Rc::strong_count(checkpoint) == 1;
-        let excess = known.iter().filter(|one| is_idle(one)).count().saturating_sub(MAX_IDLE_CHECKPOINTS);
+        let excess = known.iter().filter(|one| is_idle(one)).count().saturating_sub(self.max_idle);
         known.extract_if(.., |one| is_idle(one)).take(excess).for_each(drop);
         known.push(checkpoint.clone());
         checkpoint
@@ -187,7 +194,17 @@ impl Checkpoints {
 }
 
 fn key(stages: &[Stage<'_>], options: &RunOptions) -> Vec<u8> {
-    let RunOptions { seed, timing, mutant, process_images, program_directory, backend: _, dir: _, cancel: _ } = options;
+    let RunOptions {
+        seed,
+        timing,
+        mutant,
+        process_images,
+        program_directory,
+        backend: _,
+        dir: _,
+        cancel: _,
+        client: _,
+    } = options;
     let mut key = encode(&((*seed, *timing), (mutant.clone(), (*process_images, program_directory.clone()))));
     for Stage { scenario, files } in stages {
         scenario.put(&mut key);

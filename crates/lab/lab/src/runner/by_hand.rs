@@ -123,6 +123,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         history,
         timelines,
         application: None,
+        client: None,
     }
     .with_history_hash())
 }

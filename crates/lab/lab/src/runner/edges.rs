@@ -26,7 +26,7 @@ impl Edges {
     /// Starts the edges that the loads of `arms` need, unless they are running.
     pub async fn start(&self, arms: &[Arm], client: &Client) -> anyhow::Result<()> {
         for arm in arms {
-            for step in &arm.steps {
+            for step in arm.all_steps() {
                 let Step::Load(step) = step else { continue };
                 let is_missing = |_: &EdgeSpec| self.find(arm.namespace(), &step.load).is_none();
                 let Some(spec) = EdgeSpec::of(arm.namespace(), &step.load).filter(is_missing) else { continue };

@@ -32,7 +32,7 @@ pub async fn check(
         }
         let stayed = state.check_stays_true(condition, *stays).await.map_err(|text| (text, DecidedBy::Time(*stays)));
         // Workloads that move again had not settled yet, as when a healed node reports its dead containers.
-        if stayed.is_ok() || *condition != Condition::Settled || start.elapsed() >= *within {
+        if stayed.is_ok() || !condition.is_settled() || start.elapsed() >= *within {
             break stayed;
         }
     };

@@ -46,7 +46,8 @@ pub async fn run(
 ) {
     let tap = match &step.trigger {
         Trigger::At(position) => {
-            writes::stop_at(&*state.runner.cluster.lock().await, &state.namespace, position).await.map(Some)
+            let context = state.fault_context();
+            writes::stop_at(&*context.cluster.lock().await, context.written_namespace(), position).await.map(Some)
         }
         Trigger::Now | Trigger::After(_) | Trigger::When(..) => Ok(None),
     };

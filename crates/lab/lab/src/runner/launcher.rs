@@ -6,27 +6,40 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde_json::{Value, json};
-use squall_cluster::{Account, ClientCommand};
+use squall_cluster::{Account, ClientCommand, Cluster, Guest};
 
 use super::arm_state::ArmState;
 use super::command_exit::wait_for_exit;
 use super::record::NoteKind;
+use super::workspace::Workspace;
+use super::writes::ADMINS;
 use crate::scenario::{Apply, Ctl, Exit, Objects, Run, Step};
 
 /// The lifetime of the service account token for a `run` step's program. It is longer than any scenario.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// Runs the `ctl`, `apply` and `run` steps of one arm.
+/// Runs the `ctl`, `apply`, `run` and `program` steps of one arm.
 pub struct Launcher {
     state: Arc<ArmState>,
     /// The number of commands so far, which makes the names of their files unique.
     count: usize,
+    /// The files of the arm's sandboxed programs, once one has started.
+    workspace: Option<Workspace>,
+}
+
+/// A command of a client that has started.
+pub struct Started {
+    /// Its name among the commands of the arm.
+    pub name: String,
+    pub exit: Exit,
+    /// Whether the client goes on without waiting for it.
+    pub is_in_background: bool,
 }
 
 impl Launcher {
     /// Creates the launcher for an arm.
     pub fn new(state: Arc<ArmState>) -> Self {
-        Self { state, count: 0 }
+        Self { state, count: 0, workspace: None }
     }
 
     /// Runs a `squall` command, and waits for it unless it runs in the background.
@@ -52,20 +65,11 @@ impl Launcher {
     /// Writes the objects to a file and applies it, as a user would.
     pub async fn apply(&mut self, step: &Apply) -> anyhow::Result<()> {
         self.count += 1;
-        let list = json!({"apiVersion": "v1", "kind": "List", "items": step.objects});
-        let list = match &step.objects {
-            Objects::Many(_) => list,
-            Objects::One(object) => Value::Object(object.clone()),
-        };
-        // The command gets a relative path, so that neither its output nor the journal depends on the run's directory.
-        let file = format!("{}-{}.json", self.state.name, self.count);
-        let args = ["apply", "-f", &file, "--namespace", &self.state.namespace].map(str::to_owned).to_vec();
         let process = {
             let cluster = self.state.runner.cluster.lock().await;
-            let folder = cluster.dir().join("applied");
-            std::fs::create_dir_all(&folder).context("creating a directory for manifests")?;
-            std::fs::write(folder.join(&file), list.to_string()).context("writing a manifest")?;
-            cluster.start_client(&ClientCommand { folder, ..self.client_command(None, args) })?
+            let mut command = self.apply_command(step, &cluster)?;
+            command.words.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
+            cluster.start_client(&command)?
         };
         let line = format!("$ {}", Step::Apply(step.clone()));
         self.state.note(line.clone());
@@ -97,6 +101,50 @@ impl Launcher {
         self.state.note(format!("$ {} &   # {name}", args.join(" ")));
         self.state.commands.add(name, process, Some(command));
         Ok(())
+    }
+
+    /// Starts a step of a client, if it is a command. The arm's namespace is only the default, as in a user's kubeconfig.
+    pub async fn start_for_client(&mut self, step: &Step) -> anyhow::Result<Option<Started>> {
+        self.count += 1;
+        let state = self.state.clone();
+        let cluster = state.runner.cluster.lock().await;
+        let (command, background, exit) = match step {
+            Step::Ctl(ctl) => (self.client_command(None, ctl.args.clone()), ctl.background.clone(), ctl.exit),
+            Step::Apply(apply) => (self.apply_command(apply, &cluster)?, apply.background.clone(), Exit::Success),
+            Step::Program(program) => {
+                let workspace = self.workspace.take().map_or_else(|| Workspace::create(&cluster, &state), Ok)?;
+                let (path, args) = self.workspace.insert(workspace).command(&program.args)?;
+                (self.client_command(Some(path), args), None, Exit::Success)
+            }
+            _ => return Ok(None),
+        };
+        let groups = [ADMINS.to_owned(), command.group()];
+        let guest =
+            Guest { user: "admin".to_owned(), groups, namespace: state.namespace.clone(), environment: Vec::new() };
+        let is_in_background = background.is_some();
+        let name = background.unwrap_or_else(|| format!("command-{}", self.count));
+        state.commands.add(&name, cluster.start_guest(&command, &guest)?, None);
+        state.note(format!("$ {step}   # {name}"));
+        Ok(Some(Started { name, exit, is_in_background }))
+    }
+
+    /// Fails if a program has pointed its kubeconfig to another cluster.
+    pub fn check_workspace(&self) -> anyhow::Result<()> {
+        self.workspace.as_ref().map_or(Ok(()), Workspace::check_kubeconfig)
+    }
+
+    /// Writes the objects to a file, and returns the command that applies it.
+    fn apply_command(&self, step: &Apply, cluster: &Cluster) -> anyhow::Result<ClientCommand> {
+        let list = match &step.objects {
+            Objects::Many(objects) => json!({"apiVersion": "v1", "kind": "List", "items": objects}),
+            Objects::One(object) => Value::Object(object.clone()),
+        };
+        // The command gets a relative path, so that neither its output nor the journal depends on the run's directory.
+        let file = format!("{}-{}.json", self.state.name, self.count);
+        let folder = cluster.dir().join("applied");
+        std::fs::create_dir_all(&folder).context("creating a directory for manifests")?;
+        std::fs::write(folder.join(&file), list.to_string()).context("writing a manifest")?;
+        Ok(ClientCommand { folder, ..self.client_command(None, ["apply", "-f", &file].map(str::to_owned).into()) })
     }
 
     fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {

@@ -11,6 +11,7 @@
 //! - [`by_hand`] judges a cluster that no scenario has run on.
 //! - `wakeups` decides when a condition must be checked again.
 //! - `launcher` starts the commands of an arm, and `command_exit` checks how they exited.
+//! - `client` runs several steps as one client, and `workspace` holds the files of its programs.
 //! - `expectation` checks what an arm expects at its end.
 //! - `load` starts and stops the requests of an arm. `destination` finds their Service, through an `ingress` if
 //!   necessary, and `edges` runs the ingress controllers and load balancers that they pass.
@@ -33,6 +34,7 @@ mod barriers;
 mod blocked;
 mod branching;
 pub mod by_hand;
+mod client;
 mod command_exit;
 mod cpu;
 mod destination;
@@ -60,17 +62,20 @@ mod state;
 pub mod timeline;
 mod view;
 mod wakeups;
+mod workspace;
 mod writes;
 mod zombies;
 
 pub use branching::{Checkpoints, Stage};
+pub use client::{Attempt, ClientFailure, ClientRecord};
 pub use cpu::Starved;
 pub use losses::{ProgramLine, ProgramLog};
-pub use options::{Backend, RunOptions};
+pub use options::{Backend, ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
 pub use record::{Note, NoteKind, Record};
 pub use run::run;
 pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
 pub use view::{VersionPods, View};
+pub use workspace::copy_directory;
 pub(crate) use writes::stop_at;
 pub use writes::{Write, Writer};

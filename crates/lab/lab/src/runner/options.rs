@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_cluster::{ProcessImages, TimingProfile};
+use squall_server::flags::ClientAccess;
 use tokio_util::sync::CancellationToken;
 
 /// What a scenario's cluster runs on.
@@ -42,6 +43,17 @@ pub struct RunOptions {
     pub process_images: ProcessImages,
     /// The base directory for relative paths of real programs, or `None` for the working directory.
     pub program_directory: Option<PathBuf>,
+    /// How to run the programs of `client` steps.
+    pub client: ClientOptions,
+}
+
+/// What the programs of a client get.
+#[derive(Debug, Clone, Default)]
+pub struct ClientOptions {
+    /// What they may use outside their sandbox. The paths are canonical.
+    pub access: ClientAccess,
+    /// An earlier copy of the scenario's directory, to copy in its place.
+    pub files: Option<PathBuf>,
 }
 
 impl RunOptions {
@@ -57,6 +69,7 @@ impl RunOptions {
             cancel: CancellationToken::new(),
             process_images: ProcessImages::default(),
             program_directory: None,
+            client: ClientOptions::default(),
         }
     }
 }

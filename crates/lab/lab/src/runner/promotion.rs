@@ -14,6 +14,8 @@ use crate::scenario::Condition;
 /// Identifies one pause of a Rollout.
 #[derive(PartialEq, Eq)]
 struct Pause {
+    namespace: String,
+    name: String,
     reason: String,
     hash: String,
     step_index: Option<i64>,
@@ -21,20 +23,28 @@ struct Pause {
 
 /// Promotes each pause that has lasted for [`PROMOTE_AFTER`], if the condition asks for that.
 pub async fn promote_pauses(state: &ArmState, condition: &Condition) -> Infallible {
-    let (condition, kind) = match (condition, ArgoRollout::kind()) {
-        (Condition::ArgoRollout(condition), Some(kind)) if condition.promote => (condition, kind),
+    let (only, kind) = match (condition, ArgoRollout::kind()) {
+        (Condition::ArgoRollout(condition), Some(kind)) if condition.promote => (Some(condition), kind),
+        (Condition::AllSettled { promote: true }, Some(kind)) => (None, kind),
         _ => return std::future::pending().await,
     };
     let reader = &state.runner.state_reader;
     let changes = reader.subscribe(|update| matches!(update.object, Subject::ArgoRollout(_)));
     let current = || {
         reader.with_state(|world| {
-            let rollout = condition.find(world, &state.namespace)?;
-            let reason = rollout.pause_reason.clone()?;
-            Some(Pause { reason, hash: rollout.current_hash.clone(), step_index: rollout.step_index })
+            let rollout = match only {
+                Some(condition) => condition.find(world, &state.namespace)?,
+                None => world.argo_rollouts().find(|rollout| rollout.pause_reason.is_some())?,
+            };
+            Some(Pause {
+                namespace: rollout.metadata.namespace.clone(),
+                name: rollout.metadata.name.clone(),
+                reason: rollout.pause_reason.clone()?,
+                hash: rollout.current_hash.clone(),
+                step_index: rollout.step_index,
+            })
         })
     };
-    let status = ResourceRef::object(kind, &state.namespace, &condition.name).subresource("status");
     loop {
         let pause = current();
         let changed = async {
@@ -42,14 +52,16 @@ pub async fn promote_pauses(state: &ArmState, condition: &Condition) -> Infallib
                 changes.changed().await;
             }
         };
-        if pause.is_none() {
+        let Some(Pause { namespace, name, .. }) = &pause else {
             changed.await;
-        } else if tokio::time::timeout(state.runner.scaled(PROMOTE_AFTER / FAST_TIMING_DIVISOR), changed).await.is_err()
-        {
+            continue;
+        };
+        if tokio::time::timeout(state.runner.scaled(PROMOTE_AFTER / FAST_TIMING_DIVISOR), changed).await.is_err() {
+            let status = ResourceRef::object(kind, namespace, name).subresource("status");
             let patch = json!({"status": {"pauseConditions": null}});
             match state.runner.client.patch(&status, &patch, Default::default()).await {
-                Ok(_) => state.note(format!("promoted: rollout {}", condition.name)),
-                Err(error) => state.note(format!("failed to promote rollout {}, will retry: {error}", condition.name)),
+                Ok(_) => state.note(format!("promoted: rollout {name}")),
+                Err(error) => state.note(format!("failed to promote rollout {name}, will retry: {error}")),
             }
         }
     }

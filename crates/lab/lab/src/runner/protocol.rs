@@ -10,6 +10,7 @@ use std::path::PathBuf;
 
 use squall_cluster::{ProcessImages, TimingProfile};
 
+use super::client::{Attempt, ClientFailure, ClientRecord};
 use super::losses::{ProgramLine, ProgramLog};
 use super::options::Backend;
 use super::record::{Note, NoteKind, Record};
@@ -77,8 +78,11 @@ wire_struct! {
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,
         duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences, writes,
-        timelines,
+        timelines, client,
     }
+    ClientRecord { from, to, before, first, second }
+    Attempt { failure, objects }
+    ClientFailure { text, output, is_interrupted }
     Timeline { points, marks }
     Point { at, ready, active, available }
     Mark { at, is_warning, text }
@@ -98,7 +102,6 @@ wire_enum! {
         2 => FaultHealed { name },
         3 => LoadStarted,
         4 => Other,
-        5 => CommandFailed,
     }
 }
 

@@ -14,6 +14,7 @@ use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requ
 use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
+use super::client::ClientRecord;
 use super::losses::{LostConnections, ProgramLog};
 use super::options::Backend;
 use super::timeline::Timeline;
@@ -81,6 +82,9 @@ pub struct Record {
     /// What the step `application` has seen, in the format of its driver.
     #[serde(skip)]
     pub application: Option<String>,
+    /// What an optional `client` step has done.
+    #[serde(skip)]
+    pub client: Option<ClientRecord>,
 }
 
 /// An event during a run.
@@ -120,8 +124,6 @@ pub enum NoteKind {
     },
     /// The Service under load responds, and the clients have started to send requests.
     LoadStarted,
-    /// A background command has ended with an error or by a signal.
-    CommandFailed,
     /// Anything else.
     #[default]
     Other,

@@ -28,7 +28,6 @@ use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
 use super::record::Record;
 use super::state::{Observer, Runner};
 use super::{cpu, differences, lanes, simulation, zombies};
-use crate::faults::Fault;
 use crate::scenario::Scenario;
 
 /// The directory of the cluster, within that of the run.
@@ -74,7 +73,7 @@ impl StartedRun {
         let recorder = Recorder::start(client.clone()).await?;
         let checkers = Checkers::new(scenario.cluster.checkers, scenario.cluster.read_clients());
         let acknowledged = checkers.acknowledged();
-        let runner = Runner::new(cluster, &client, &recorder, scenario, options.timing, acknowledged, observer);
+        let runner = Runner::new(cluster, &client, &recorder, scenario, options, acknowledged, observer);
         let runner = Arc::new(runner);
         let lanes = lanes::start(runner.clone(), scenario.cluster.apiservers);
         Ok(Self { started, ready_seconds, arms: Arms::new(runner.clone()), runner, recorder, checkers, lanes })
@@ -111,6 +110,7 @@ impl StartedRun {
             writes: std::mem::take(&mut runner.writes.lock()),
             differences: differences::touched(&history, &faults, scenario.cluster.recovery),
             application: runner.application.get().cloned(),
+            client: runner.client_record.lock().take(),
             scenario: scenario.name.clone(),
             title: scenario.title.clone(),
             explain: scenario.explain.clone(),
@@ -223,7 +223,7 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         lean::enable();
         direct::allow_on_healthy_links();
     }
-    if !needs_real_connections(scenario) {
+    if !scenario.needs_real_connections() {
         direct::allow();
     }
     let options = Options {
@@ -256,17 +256,6 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         return Err(cpu::explain(TimeLimitExceeded { text, limit: WAIT_TIMEOUT }.into(), sample.as_slice()));
     }
     Ok((cluster, client))
-}
-
-/// Returns whether a simulation of the scenario depends on TLS and HTTP/2. A killed process breaks its direct calls just
-/// as it breaks its connections.
-pub(super) fn needs_real_connections(scenario: &Scenario) -> bool {
-    let config = &scenario.cluster;
-    // With only direct calls, the single apiserver of a lean cluster keeps no log, and so must not be killed.
-    let may_kill_any = !config.lean || config.apiservers > 1;
-    let is_simple =
-        |fault: &Fault| matches!(fault, Fault::Kill(kill) if !fault.is_on_pods() && may_kill_any || kill.is_of_node());
-    config.links || config.checkers > 0 || !scenario.faults().all(|(_, step)| is_simple(&step.fault))
 }
 
 /// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. A timeout is not an error

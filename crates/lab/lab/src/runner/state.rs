@@ -17,8 +17,9 @@ use squall_referee::evidence::FaultRecord;
 use tokio::sync::{Mutex as AsyncMutex, Notify};
 
 use super::barriers::Barriers;
+use super::client::ClientRecord;
 use super::edges::Edges;
-use super::options::FAST_TIMING_DIVISOR;
+use super::options::{ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
 use super::record::{Note, NoteKind};
 use super::view::{View, pods_by_version};
 use super::writes::Write;
@@ -65,6 +66,9 @@ pub struct Runner {
     /// The writes that the arms have recorded.
     pub writes: Mutex<Vec<Write>>,
     pub timing: TimingProfile,
+    pub client_options: ClientOptions,
+    /// What an optional `client` step has done.
+    pub client_record: Mutex<Option<ClientRecord>>,
     /// The number of client slots in use. A slot is a set of link proxy addresses, so a fault can target the clients of
     /// one slot.
     used_client_slots: AtomicUsize,
@@ -84,7 +88,7 @@ impl Runner {
         client: &Client,
         recorder: &Recorder,
         scenario: &Scenario,
-        timing: TimingProfile,
+        options: &RunOptions,
         acknowledged: Arc<AtomicU64>,
         observer: Observer,
     ) -> Self {
@@ -100,7 +104,9 @@ impl Runner {
             edges: Edges::default(),
             fault_changed: Notify::new(),
             writes: Mutex::default(),
-            timing,
+            timing: options.timing,
+            client_options: options.client.clone(),
+            client_record: Mutex::default(),
             used_client_slots: AtomicUsize::default(),
             acknowledged,
             loads: Mutex::default(),

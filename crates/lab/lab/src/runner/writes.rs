@@ -11,7 +11,11 @@ use squall_platform::time::Instant;
 use squall_server::faults::taps::Askers;
 use squall_server::identity::NODES;
 
+use crate::scenario::Recording;
 use crate::tap::{Action, FaultRule, Position, Tap, TapEntry, Target};
+
+/// The group of commands and programs.
+pub const ADMINS: &str = "system:masters";
 
 /// A write that has succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -44,14 +48,18 @@ pub enum Writer {
     Kubelet,
 }
 
-/// Intercepts the writes in a namespace.
-pub async fn tap(cluster: &Cluster, namespace: &str) -> anyhow::Result<Tap> {
-    Tap::open(cluster, &Askers { writes_in: namespace.to_owned(), ..Askers::default() }).await
+/// Records the writes in a namespace.
+pub async fn record(cluster: &Cluster, namespace: &str, recording: Recording) -> anyhow::Result<Tap> {
+    let group = match recording {
+        Recording::Writes => String::new(),
+        Recording::ClientWrites => ADMINS.to_owned(),
+    };
+    Ok(Tap::open(cluster, &Askers { writes_in: namespace.to_owned(), group, ..Askers::default() }).await?.recording())
 }
 
 /// Returns a tap that is [suspended](Tap::suspended) once the write at a position has been applied.
 pub async fn stop_at(cluster: &Cluster, namespace: &str, position: &Position) -> anyhow::Result<Tap> {
-    let tap = tap(cluster, namespace).await?;
+    let tap = Tap::open(cluster, &Askers { writes_in: namespace.to_owned(), ..Askers::default() }).await?;
     tap.activate(FaultRule::new(Action::Suspend, Target { request: Some(position.clone()), ..Target::default() }), 0)
         .await;
     Ok(tap)

@@ -69,8 +69,23 @@ impl StepValidator {
             }
             Step::Heal(_) => {}
             Step::Resume(resume) => return self.check_command(&resume.command),
+            Step::Client(client) => {
+                return client.steps.iter_mut().chain(&mut client.repair).try_for_each(|it| self.check_in_client(it));
+            }
+            Step::Program(_) => return Err("a `program` must be a step of a `client`".to_owned()),
         }
         Ok(())
+    }
+
+    fn check_in_client(&mut self, step: &mut Step) -> Result<(), String> {
+        match step {
+            Step::Program(program) if program.args.is_empty() => Err("`program` names no program".to_owned()),
+            Step::Program(_) => Ok(()),
+            Step::Client(_) | Step::Fault(_) | Step::ChaosMesh(_) => {
+                Err("a client cannot contain a fault or another client; put that step before it".to_owned())
+            }
+            other => self.check(other),
+        }
     }
 
     fn check_fault(&mut self, step: &mut FaultStep) -> Result<(), String> {
@@ -158,6 +173,7 @@ impl StepValidator {
             | Condition::Requests(_)
             | Condition::Acknowledged(_)
             | Condition::Settled
+            | Condition::AllSettled { .. }
             | Condition::RolledOut(_)
             | Condition::ArgoRollout(_)
             | Condition::Job(_)

@@ -128,6 +128,12 @@ pub enum Condition {
     Requests(RequestLimits),
     /// Every workload has its pods up to date and available, every Job has ended, and no pod is terminating.
     Settled,
+    /// Like `settled`, but in every namespace.
+    AllSettled {
+        /// Whether an `await` step for this condition ends each pause of an Argo Rollout, as for `argoRollout`.
+        #[serde(default)]
+        promote: bool,
+    },
     /// The apiservers acknowledged this many writes from the clients configured in `cluster.checkers`.
     Acknowledged(Count),
     /// All of these conditions hold at once.
@@ -146,7 +152,8 @@ impl Condition {
             Self::ArgoRollout(rollout) => rollout.holds(observed),
             Self::Job(job) => job.holds(observed),
             Self::Requests(limits) => limits.check(observed.failed, (observed.response_times)()),
-            Self::Settled => pending_work(observed.world, observed.namespace).map_or(Ok(()), Err),
+            Self::Settled => pending_work(observed.world, Some(observed.namespace)).map_or(Ok(()), Err),
+            Self::AllSettled { .. } => pending_work(observed.world, None).map_or(Ok(()), Err),
             Self::Jobs(jobs) => jobs.holds(observed),
             Self::Claim(claim) => claim.holds(observed),
             Self::Objects(objects) => objects.holds(observed),
@@ -263,6 +270,7 @@ impl Condition {
             | Self::FailedRequests(_)
             | Self::Requests(_)
             | Self::Settled
+            | Self::AllSettled { .. }
             | Self::Acknowledged(_) => Vec::new(),
         }
     }
@@ -291,6 +299,7 @@ impl Condition {
             | Self::FailedRequests(_)
             | Self::Requests(_)
             | Self::Settled
+            | Self::AllSettled { .. }
             | Self::Acknowledged(_) => false,
         }
     }
@@ -350,7 +359,7 @@ impl Display for Condition {
             Self::Acknowledged(count) => write!(f, "{count} writes are acknowledged"),
             Self::FailedRequests(count) => write!(f, "{count} requests have failed"),
             Self::Requests(limits) => limits.fmt(f),
-            Self::Settled => f.write_str("all workloads have settled"),
+            Self::Settled | Self::AllSettled { .. } => f.write_str("all workloads have settled"),
             Self::Command { name, is } => write!(f, "the command {name} is {}", format!("{is:?}").to_lowercase()),
             Self::Served { version, requests } => write!(f, "{requests} requests are served by {version}"),
             Self::All(conditions) => {

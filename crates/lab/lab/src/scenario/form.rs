@@ -8,6 +8,7 @@ use serde::de::{self, DeserializeSeed, Deserializer, IntoDeserializer, MapAccess
 use serde::{Deserialize, de::Error as _};
 use serde_json::Value;
 
+use super::client_steps::{Client, Program};
 use super::fault_step::{ChaosMesh, FaultStep};
 use super::node_steps::{AddNodes, Drain, RemoveNode};
 use super::step::{Application, Apply, Await, Barrier, Ctl, Heal, Resume, Run, Sleep, StartLoad, StartRecording, Step};
@@ -45,6 +46,8 @@ forms! {
     "removeNode" => RemoveNode(RemoveNode),
     "chaosMesh" => ChaosMesh(Box<ChaosMesh>),
     "record" => Record(StartRecording),
+    "client" => Client(Client),
+    "program" => Program(Program),
 }
 
 impl<'de> Deserialize<'de> for Step {

@@ -27,6 +27,7 @@ impl Condition {
                 matches!(object, Subject::Pod(_)) && has_labels(labels)
             }
             Self::Settled => !matches!(object, Subject::Event(_)),
+            Self::AllSettled { .. } => return !matches!(object, Subject::Event(_) | Subject::Lease(_)),
             Self::Gone { .. } => matches!(object, Subject::Pod(_)),
             Self::Endpoints { service, .. } => object.is_slice_of(namespace, service),
             Self::Events { reason, .. } => matches!(object, Subject::Event(event) if event.reason == *reason),

@@ -3,7 +3,7 @@
 //!
 //! - `read` parses a scenario from YAML, `check` validates it, and `write` prints it.
 //! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
-//! - `step`, `fault_step` and `node_steps` define the steps. `load` defines the client requests, and `request_limits`
+//! - `step`, `client_steps`, `fault_step` and `node_steps` define the steps. `load` defines the client requests, and `request_limits`
 //!   what is expected of them.
 //! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
@@ -17,6 +17,7 @@ mod alias;
 mod argo_rollout;
 pub mod built_in;
 mod check;
+mod client_steps;
 pub mod command_line;
 mod condition;
 mod count;
@@ -47,11 +48,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use squall_checkers::clients::ReadClients;
-use squall_cluster::Recovery;
+use squall_cluster::{Recovery, Role};
 use squall_referee::evidence::Floor;
 
-use crate::faults::Fault;
+use crate::faults::{Fault, Victim};
 pub use argo_rollout::{ArgoRolloutCondition, ArgoState};
+pub use client_steps::{Client, Program};
 pub use condition::Condition;
 pub use count::Count;
 pub use expression::{Expression, ObjectsCondition};
@@ -189,6 +191,11 @@ impl Arm {
         self.namespace.as_deref().unwrap_or(&self.name)
     }
 
+    /// Returns the steps, including those of clients.
+    pub fn all_steps(&self) -> impl Iterator<Item = &Step> {
+        self.steps.iter().flat_map(Step::flattened)
+    }
+
     /// Returns the commands whose exit the arm waits for. Their exit is not a failure.
     #[must_use]
     pub fn commands_expected_to_exit(&self) -> BTreeSet<String> {
@@ -197,7 +204,7 @@ impl Arm {
 
     /// Returns the conditions of the arm's steps and expectations.
     pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
-        self.steps.iter().flat_map(Step::conditions).chain(self.expect.iter().map(|expected| &expected.condition))
+        self.all_steps().flat_map(Step::conditions).chain(self.expect.iter().map(|expected| &expected.condition))
     }
 }
 
@@ -264,10 +271,25 @@ impl Scenario {
         }
     }
 
+    /// Returns whether a simulation depends on TLS and HTTP/2. A killed process breaks its direct calls just as it breaks
+    /// its connections, and the apiserver itself drops a response.
+    #[must_use]
+    pub fn needs_real_connections(&self) -> bool {
+        let config = &self.cluster;
+        // With only direct calls, the single apiserver of a lean cluster keeps no log, and so must not be killed.
+        let may_kill = |victim: &Victim| !config.lean || config.apiservers > 1 || !victim.has_role(Role::Apiserver);
+        let is_simple = |fault: &Fault| match fault {
+            Fault::Kill(_) => !fault.is_on_pods() && fault.victims().into_iter().all(may_kill),
+            Fault::Terminate(_) => fault.is_on_client(),
+            other => matches!(other, Fault::LoseResponse(_)),
+        };
+        config.links || config.checkers > 0 || !self.faults().all(|(_, step)| is_simple(&step.fault))
+    }
+
     /// Returns whether a step adds or removes nodes.
     #[must_use]
     pub fn changes_nodes(&self) -> bool {
-        self.arms.iter().flat_map(|arm| &arm.steps).any(|step| matches!(step, Step::AddNodes(_) | Step::RemoveNode(_)))
+        self.arms.iter().flat_map(Arm::all_steps).any(|step| matches!(step, Step::AddNodes(_) | Step::RemoveNode(_)))
     }
 
     /// Returns every fault with the name of its arm.

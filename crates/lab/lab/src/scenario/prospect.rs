@@ -65,6 +65,7 @@ impl Condition {
             Self::Command { .. }
             | Self::Requests(_)
             | Self::Settled
+            | Self::AllSettled { .. }
             | Self::Claim(_)
             | Self::Objects(_)
             | Self::NoController(_)
@@ -82,6 +83,12 @@ impl Condition {
             Self::All(conditions) => conditions.iter().any(Self::counts_failed_requests),
             _ => false,
         }
+    }
+
+    /// Returns whether the condition holds once the cluster has nothing left to do.
+    #[must_use]
+    pub const fn is_settled(&self) -> bool {
+        matches!(self, Self::Settled | Self::AllSettled { .. })
     }
 
     /// Returns whether the condition needs objects of every kind to be read.

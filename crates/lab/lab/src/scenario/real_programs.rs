@@ -5,17 +5,17 @@ use std::path::Path;
 use serde_json::Value;
 use squall_api::manifest;
 
-use super::{Images, Scenario, Step};
+use super::{Arm, Images, Scenario, Step};
 
 /// The prefix of an image that names a real program.
 const PROCESS_IMAGE: &str = "process:";
 
 /// Describes the first real program that a scenario runs, if any.
 pub fn find(scenario: &Scenario) -> Option<String> {
-    let mut steps = scenario.arms.iter().flat_map(|arm| &arm.steps);
+    let mut steps = scenario.arms.iter().flat_map(Arm::all_steps);
     let in_step = steps.find_map(|step| {
         let runs_program = match step {
-            Step::Run(_) => true,
+            Step::Run(_) | Step::Program(_) => true,
             Step::Apply(apply) => serde_json::to_string(&apply.objects).is_ok_and(|text| has_process_image(&text)),
             Step::Ctl(ctl) => {
                 let is_image = |arg: &String| arg.split('=').any(|part| part.starts_with(PROCESS_IMAGE));

@@ -10,6 +10,7 @@ use serde_json::Value;
 use squall_api::duration;
 
 use super::alias::key_alias;
+use super::client_steps::{Client, Program};
 use super::command_line;
 use super::condition::Condition;
 use super::fault_step::{ChaosMesh, FaultStep};
@@ -82,6 +83,10 @@ pub enum Step {
     Resume(Resume),
     /// Deploys and disrupts a whole application.
     Application(Application),
+    /// Runs steps as one client.
+    Client(Client),
+    /// Runs a user's program in a sandbox.
+    Program(Program),
 }
 
 /// Runs a `squall` command in the arm's namespace.
@@ -237,6 +242,8 @@ pub struct StartRecording {
 pub enum Recording {
     /// The writes in the arm's namespace, as a fault names them in `at`.
     Writes,
+    /// Only those of commands and programs.
+    ClientWrites,
 }
 
 /// Heals a fault early.
@@ -351,7 +358,9 @@ impl Step {
             | Self::Drain(_)
             | Self::AddNodes(_)
             | Self::RemoveNode(_)
-            | Self::Application(_) => true,
+            | Self::Application(_)
+            | Self::Client(_)
+            | Self::Program(_) => true,
             Self::Await(_)
             | Self::Sleep(_)
             | Self::Barrier(_)
@@ -396,6 +405,8 @@ impl Display for Step {
             Self::Heal(step) => write!(f, "heal {}", step.fault),
             Self::Resume(step) => write!(f, "resume {}", step.command),
             Self::Application(step) => write!(f, "application {}", step.file),
+            Self::Client(step) => f.write_str(&Vec::from_iter(step.steps.iter().map(Self::to_string)).join("; ")),
+            Self::Program(step) => f.write_str(&command_line::join(&step.args)),
         }
     }
 }

@@ -199,6 +199,11 @@ impl World {
         namespaces.any(|one| one.metadata.name == namespace && one.metadata.deletion_timestamp.is_some())
     }
 
+    /// Returns all Services.
+    pub fn services(&self) -> impl Iterator<Item = &Service> {
+        self.services.values().map(AsRef::as_ref)
+    }
+
     /// Returns the Service with this namespace and name.
     #[must_use]
     pub fn service(&self, namespace: &str, name: &str) -> Option<&Service> {

@@ -8,7 +8,7 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::ObjectMeta;
 
-use crate::history::World;
+use crate::history::{ArgoRollout, World};
 
 /// `rolling-update` puts the first annotation on the old controller, which it deletes last. The new one has the second
 /// until all pods are replaced.
@@ -48,12 +48,21 @@ pub fn rollouts(world: &World) -> Vec<Unfinished> {
     workloads(world).filter(is_unfinished).map(|progress| progress.describe(world)).collect()
 }
 
-/// Describes something that the controllers or the kubelets have yet to do in a namespace.
+/// Describes something that the controllers or the kubelets have yet to do in a namespace, or else in any.
 #[must_use]
-pub fn pending_work(world: &World, namespace: &str) -> Option<String> {
-    let is_here = |meta: &ObjectMeta| meta.namespace == namespace;
+pub fn pending_work(world: &World, namespace: Option<&str>) -> Option<String> {
+    let is_here = |meta: &ObjectMeta| namespace.is_none_or(|namespace| meta.namespace == namespace);
     if let Some(progress) = workloads(world).find(|progress| is_here(progress.meta) && !progress.is_complete()) {
         return Some(progress.describe(world).to_string());
+    }
+    let is_healthy = |rollout: &&ArgoRollout| {
+        let pods: i64 = world.sets_of(&rollout.metadata.uid).map(|set| i64::from(set.status.replicas)).sum();
+        let is_observed = rollout.observed_generation >= rollout.metadata.generation;
+        is_observed && rollout.phase == "Healthy" && pods == rollout.replicas
+    };
+    if let Some(rollout) = world.argo_rollouts().find(|rollout| is_here(&rollout.metadata) && !is_healthy(rollout)) {
+        let ArgoRollout { metadata, phase, message, .. } = rollout;
+        return Some(format!("rollout/{} has not finished: {phase} {message}", metadata.name).trim_end().to_owned());
     }
     let is_end = |kind: &str, status: &str| matches!(kind, "Complete" | "Failed") && status == "True";
     let mut jobs = world.jobs().filter(|job| is_here(&job.metadata) && job.spec.suspend != Some(true));

@@ -23,9 +23,9 @@ pub fn merge(args: &MergeArgs) -> Result<(), Failure> {
     let runs = match read(args).map_err(usage_error)? {
         Merged::Runs(runs) => runs,
         Merged::Sweep(mut map) => {
-            outputs::write_map(&mut map, &args.outputs, args.output)?;
+            outputs::write_map(&mut map, &args.outputs, args.output, &args.fail_on)?;
             let coverage = if map.series.missing().is_some() { Outcome::Inconclusive } else { Outcome::Pass };
-            return outputs::exit_with(map.verdict().max(coverage));
+            return outputs::exit_with(map.verdict(&args.fail_on).max(coverage));
         }
     };
     if args.output.is_some() {

@@ -6,7 +6,7 @@
 //! `run` and `random` turn their flags into jobs, which `batch` runs. A `job` is one scenario under one seed, and
 //! `shrink` finds the faults that cause its failure. `outputs` writes the results.
 //!
-//! `sweep` repeats an update with each fault at each step, and `sweeper` runs its scenarios.
+//! `sweep` repeats an update with each fault at each step. `sweep_inputs` reads that update, and `sweeper` runs its scenarios.
 
 mod batch;
 mod job;
@@ -17,6 +17,7 @@ mod replay;
 mod run;
 mod shrink;
 mod sweep;
+mod sweep_inputs;
 mod sweeper;
 
 pub use job::print_note;

@@ -8,6 +8,7 @@ use squall_lab::series::{Series, Shard};
 use squall_referee::history::History;
 use squall_referee::verdict::Outcome;
 use squall_sweep::map::Map;
+use squall_sweep::mark::FailOn;
 
 use crate::cli::{ReportArgs, StatusOutput};
 use crate::failure::Failure;
@@ -129,14 +130,19 @@ pub fn exit_with(outcome: Outcome) -> Result<(), Failure> {
 }
 
 /// Prints the map of a sweep, and writes the output files requested by the flags.
-pub fn write_map(map: &mut Map, args: &ReportArgs, output: Option<StatusOutput>) -> Result<(), Failure> {
+pub fn write_map(
+    map: &mut Map,
+    args: &ReportArgs,
+    output: Option<StatusOutput>,
+    fail_on: &[FailOn],
+) -> Result<(), Failure> {
     map.conclude();
     match output {
         Some(StatusOutput::Json) => line(&serde_json::to_string_pretty(map).map_err(Failure::error)?),
         None => squall_sweep::text::text(map).lines().for_each(line),
     }
     write(args.report.as_ref(), || Ok(squall_sweep::html::html(map)))?;
-    write(args.junit.as_ref(), || Ok(junit::junit(&map.test_cases())))?;
+    write(args.junit.as_ref(), || Ok(junit::junit(&map.test_cases(fail_on))))?;
     write(args.results.as_ref(), || serde_json::to_string(map).map_err(Failure::error))
 }
 

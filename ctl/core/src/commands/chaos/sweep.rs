@@ -1,5 +1,6 @@
 //! `squall chaos sweep`: runs all cells of a sweep and draws their map, or repeats one cell.
 
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -8,8 +9,9 @@ use squall_lab::runner::Record;
 use squall_platform::time::Instant;
 use squall_referee::verdict::{Outcome, Reason};
 use squall_sweep::cell::Finding;
-use squall_sweep::map::Map;
-use squall_sweep::plan::Plan;
+use squall_sweep::map::{self, Map};
+use squall_sweep::mark::Mark;
+use squall_sweep::plan::{self, Plan, QUICK_SAMPLE, Strike};
 use squall_ui::RecordedLoad;
 
 use super::batch::select_shard;
@@ -60,23 +62,36 @@ pub async fn run(args: &SweepArgs, namespace: Option<&str>) -> Result<(), Failur
     };
     sweeper.close().await;
     map.left_out_by.extend(signal.map(|signal| format!("interrupted by {signal}")));
-    outputs::write_map(&mut map, &args.outputs, args.output)?;
-    outputs::exit_with(map.verdict().max(signal.map_or(Outcome::Pass, |_| Outcome::Inconclusive)))
+    outputs::write_map(&mut map, &args.outputs, args.output, &args.fail_on)?;
+    outputs::exit_with(map.verdict(&args.fail_on).max(signal.map_or(Outcome::Pass, |_| Outcome::Inconclusive)))
 }
 
 /// Runs the selected cells. Only their findings are kept.
 async fn fill(map: &mut Map, sweeper: &Sweeper, args: &SweepArgs, start: Instant) -> Result<(), Failure> {
-    let steps = map.updates.iter().map(|grid| grid.steps.len()).collect();
-    let plan = Plan { steps, faults: map.faults.len(), has_pairs: args.pairs };
+    let (rows, seed) = (&sweeper.rows, sweeper.options.seed);
+    let strikes = map.updates.iter().map(|grid| plan::strikes(&grid.steps, rows, sweeper.client)).collect();
+    let mut plan = Plan { strikes, has_pairs: args.pairs };
     map.size = plan.size();
-    let sample = args.sample.map_or(map.size, |count| count.get().min(map.size));
-    map.left_out_by.extend((sample < map.size).then(|| format!("a sample of {sample}")));
+    if args.quick {
+        for (strikes, grid) in plan.strikes.iter_mut().zip(&map.updates) {
+            *strikes = plan::quick(strikes, &grid.steps, rows, seed);
+        }
+        map.left_out_by.insert(format!("--quick tries each fault of the cluster at only {QUICK_SAMPLE} steps"));
+    }
+    let sample = args.sample.map_or(plan.size(), |count| count.get().min(plan.size()));
+    map.left_out_by.extend((sample < plan.size()).then(|| format!("a sample of {sample}")));
     let wanted = select_shard(0..sample, args.shard).map_err(usage_error)?.count();
-    let cells = select_shard(plan.shuffled(sweeper.options.seed).take(sample), args.shard)?;
+    let cells = select_shard(plan.shuffled(seed).take(sample), args.shard)?;
     let limit = args.time_limit.unwrap_or(Duration::MAX);
+    let grids = &map.updates.clone();
     let runs = stream::iter(cells.take_while(|_| start.elapsed() < limit)).map(|(update, strikes)| async move {
+        let grid = &grids[update];
+        let is_too_late = |it: &Strike| rows[it.fault].fault.is_on_client() && grid.steps[it.step].is_after_client;
+        if matches!(strikes.as_slice(), [strike] if is_too_late(strike)) {
+            return (update, strikes, (grid.without_faults.after_client(), Vec::new()));
+        }
         let run = sweeper.run_cell(update, &strikes).await;
-        let failed = |error| (Finding::of_error(&error), Vec::new());
+        let failed = |error| (Finding::of_error(sweeper.secrets.mask(&format!("{error:#}"))), Vec::new());
         (update, strikes, run.map_or_else(failed, |run| (run.finding, run.record.differences)))
     });
     let mut runs = pin!(runs.buffer_unordered(sweeper.parallelism));
@@ -95,7 +110,30 @@ async fn fill(map: &mut Map, sweeper: &Sweeper, args: &SweepArgs, start: Instant
     }
     map.left_out_by
         .extend((done < wanted).then(|| format!("the time limit of {}", squall_api::duration::format(limit))));
+    measure_usual_losses(map, sweeper).await;
     Ok(())
+}
+
+/// Tries each fault that has lost requests without any update.
+async fn measure_usual_losses(map: &mut Map, sweeper: &Sweeper) {
+    let mut faults = BTreeSet::new();
+    for (update, grid) in map.updates.iter().enumerate() {
+        let with_loss = grid.cells.iter().filter(|cell| cell.finding.failed_requests > 0);
+        faults.extend(with_loss.flat_map(|cell| &cell.strikes).map(|strike| (update, strike.fault)));
+    }
+    let rows = faults.into_iter().map(|(update, fault)| (update, &sweeper.rows[fault]));
+    let runs = stream::iter(rows.filter(|(_, row)| !row.needs_update()))
+        .map(|(update, row)| async move { (update, &row.name, sweeper.loss_without_update(update, row).await) });
+    let mut runs = pin!(runs.buffered(sweeper.parallelism));
+    while let Some((update, name, loss)) = runs.next().await {
+        let grid = &mut map.updates[update];
+        match loss {
+            Ok(loss) => drop(grid.without_update.insert(name.clone(), loss)),
+            Err(error) => {
+                grid.limits.push(sweeper.secrets.mask(&format!("{name} did not run without the update: {error:#}")))
+            }
+        }
+    }
 }
 
 async fn report_cell(id: &str, CellRun { finding, record, dir }: CellRun, args: &SweepArgs) -> Result<(), Failure> {
@@ -114,10 +152,10 @@ async fn report_cell(id: &str, CellRun { finding, record, dir }: CellRun, args: 
         record.journal = Some(keep(dir, &mut Log::Live));
     }
     // The referee does not know that an update should finish, or that a fault may find nothing to hit.
-    if record.verdict.outcome != finding.outcome.verdict() {
-        let (outcome, meaning) = (finding.outcome.verdict(), finding.outcome.legend().1);
-        record.verdict.outcome = outcome;
-        record.verdict.reasons = vec![Reason { outcome, text: format!("{meaning}: {}", finding.detail) }];
+    let outcome = map::verdict(&finding, 0, &args.fail_on);
+    if record.verdict.outcome != outcome || finding.second_run.is_some() {
+        let text = format!("{}: {}", Mark::of(&finding, 0).legend().1, finding.explanation());
+        (record.verdict.outcome, record.verdict.reasons) = (outcome, vec![Reason { outcome, text }]);
     }
     let mut results = Results::new(&args.outputs, args.output);
     results.print_and_add(record);
@@ -130,7 +168,7 @@ async fn report_cell(id: &str, CellRun { finding, record, dir }: CellRun, args: 
 
 /// Returns the requests of a run, as the web UI reads them beside its journal.
 fn recorded_load(record: &Record) -> Option<RecordedLoad> {
-    let (arm, last) = (record.arms.first()?, record.history.changes.last()?);
+    let (arm, last) = (record.arms.iter().find(|arm| arm.load.is_some())?, record.history.changes.last()?);
     let offset = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX);
     let start = record.history.authors.get(&last.revision)?.time_ms.saturating_sub(offset(last.at));
     let milliseconds = |time| start.saturating_add(offset(time));

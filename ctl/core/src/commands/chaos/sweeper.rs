@@ -1,33 +1,51 @@
-//! Runs the scenarios of a sweep. In a simulation, the runs of an update share one checkpoint after its setup.
+//! Runs the scenarios of a sweep. In a simulation, the runs of an update share a checkpoint after its setup.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZero;
+use std::time::Duration;
 
-use anyhow::{Context, bail, ensure};
+use anyhow::{Context, anyhow, bail, ensure};
 use squall_cluster::{TimingProfile, own_name};
-use squall_lab::runner::{self, Backend, Checkpoints, NoteKind, Observer, Record, RunOptions, Stage, Write};
-use squall_lab::scenario::{Scenario, built_in, command_line};
-use squall_sweep::cell::{Finding, Outcome};
+use squall_lab::runner::{
+    self, Backend, Checkpoints, ClientOptions, ClientRecord, Observer, Record, RunOptions, Stage, Writer,
+};
+use squall_lab::scenario::{self, built_in};
+use squall_lab::series::Series;
+use squall_sweep::cell::{Afterwards, Baseline, Finding, Outcome};
+use squall_sweep::goal::Goal;
 use squall_sweep::map::{Grid, Map};
 use squall_sweep::plan::Strike;
-use squall_sweep::row::{self, Row};
+use squall_sweep::row::{self, ClientKind, Row};
+use squall_sweep::secrets::Secrets;
+use squall_sweep::services::{self, MAX_SERVICES};
 use squall_sweep::step::{self, Step, Writes};
-use squall_sweep::subject::{Manifests, chapter};
-use squall_sweep::update::Update;
+use squall_sweep::update::{Size, Stages, Update};
 use tempfile::TempDir;
 
-use super::find;
-use super::run::{DEFAULT_SEED, check_images_of, mutant_of, select_arm};
+use super::run::{DEFAULT_SEED, mutant_of};
+use super::sweep_inputs;
 use crate::cli::SweepArgs;
 use crate::failure::Failure;
 use crate::inputs::checksum;
-use squall_lab::series::Series;
+
+/// The kinds of cluster that the standard rows need.
+const CLUSTERS_PER_UPDATE: usize = 5;
+/// In real time, a cell waits this many times as long as a run without faults took, but at least [`MIN_PATIENCE`].
+const PATIENCE_FACTOR: u32 = 4;
+const MIN_PATIENCE: Duration = Duration::from_secs(30);
+/// How many of the fields that cannot be compared a map names.
+const MAX_UNCOMPARED: usize = 3;
+const SANDBOX_HINT: &str = "A program gets only a copy of this directory, the programs in PATH and its own cluster. To \
+    give it more, see --allow-path, --allow-env and --allow-network.";
 
 /// What the runs of a sweep have in common.
 pub struct Sweeper {
     pub options: RunOptions,
     pub parallelism: usize,
-    rows: Vec<Row>,
+    pub rows: Vec<Row>,
+    pub client: ClientKind,
+    pub secrets: Secrets,
+    size: Size,
     updates: Vec<Recorded>,
     checkpoints: Checkpoints,
     _files: TempDir,
@@ -37,7 +55,7 @@ pub struct Sweeper {
 struct Recorded {
     update: Update,
     steps: Vec<Step>,
-    writes: Vec<Write>,
+    baseline: Baseline,
 }
 
 /// The run of one cell.
@@ -52,59 +70,92 @@ impl Sweeper {
     pub async fn prepare(args: &SweepArgs, namespace: Option<&str>) -> Result<(Self, Map), Failure> {
         let files = tempfile::tempdir().map_err(Failure::error)?;
         built_in::unpack(files.path())?;
-        let scenario = scenario(args, namespace, &files)?;
+        let updates = sweep_inputs::updates(args, namespace, files.path()).await?;
         // The steps come from a simulation if possible, so that a cell has the same ID on both backends.
-        let first_backend = match (scenario.needs_processes(), args.backend) {
-            (None, _) => Backend::Simulation,
-            (Some(_), Backend::Processes) => Backend::Processes,
-            (Some(reason), Backend::Simulation) => {
-                return Err(Failure::error(format!(
-                    "the update cannot run in a simulation: {reason}; use --backend processes"
-                )));
+        let first_backend = match updates.iter().find_map(|it| it.with(&[], Size::Full)[1].needs_processes()) {
+            None => Backend::Simulation,
+            Some(reason) if args.backend == Some(Backend::Simulation) => {
+                let reason = sweep_inputs::secrets(args).mask(&reason);
+                return Err(Failure::error(format!("the update cannot run in a simulation: {reason}")));
             }
+            Some(_) => crate::require_linux("a sweep of a real program").map(|()| Backend::Processes)?,
         };
-        let options = RunOptions::new(
-            TimingProfile::Fast,
-            mutant_of(&scenario, args.mutant.as_deref())?,
-            files.path().to_owned(),
-        );
-        let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
-        let mut sweeper = Self {
-            options: RunOptions { backend: args.backend, seed: args.seed.unwrap_or(DEFAULT_SEED), ..options },
-            parallelism: if args.backend == Backend::Simulation { cpus } else { 1 },
-            rows: row::select(&args.fault, args.duration).map_err(Failure::error)?,
-            updates: Vec::new(),
-            checkpoints: Checkpoints::new(files.path(), cpus),
-            _files: files,
-        };
-        let writes = if args.all_writes { Writes::All } else { Writes::Decisions };
+        let mut sweeper = Self::new(args, &updates, first_backend, files)?;
         let mut grids = Vec::new();
-        for update in Update::of_arms(&scenario).map_err(Failure::error)? {
+        for update in updates {
             let operation = format!("running {} without faults", update.name);
-            grids.push(sweeper.record(update, first_backend, writes).await.context(operation)?);
+            let grid = sweeper.record(update, args, first_backend).await.context(operation);
+            grids.push(grid.map_err(|error| Failure::error(sweeper.secrets.mask(&format!("{error:#}"))))?);
         }
+        let arguments = sweep_inputs::arguments(args, namespace);
+        let selection = arguments.iter().cloned().chain(args.quick.then(|| "--quick".to_owned()));
         let map = Map {
             format_version: Default::default(),
             summary: Vec::new(),
             command: format!("{} chaos sweep", own_name()),
-            arguments: arguments(args, namespace),
-            backend: args.backend,
+            arguments: sweep_inputs::masked_line(&arguments, &sweeper.secrets),
+            backend: sweeper.options.backend,
             faults: sweeper.rows.iter().map(|row| row.name.clone()).collect(),
             size: 0,
             left_out_by: BTreeSet::new(),
             differences: BTreeSet::new(),
-            series: Series::new(checksum(&shlex::split(&arguments(args, namespace)).unwrap_or_default()), args.shard),
+            series: Series::new(checksum(&Vec::from_iter(selection)), args.shard),
             updates: grids,
         };
         Ok((sweeper, map))
     }
 
+    fn new(args: &SweepArgs, updates: &[Update], first_backend: Backend, files: TempDir) -> Result<Self, Failure> {
+        let setup = &updates.first().context("there is no update")?.setup;
+        let has_program = |update: &Update| {
+            let [_, whole] = update.with(&[], Size::Full);
+            whole.arms.iter().flat_map(scenario::Arm::all_steps).any(|it| matches!(it, scenario::Step::Program(_)))
+        };
+        // Every cell copies this copy, so that an edit during the sweep changes nothing.
+        let copy = files.path().canonicalize().map_err(Failure::error)?.join("working-directory");
+        let copy = updates.iter().any(has_program).then_some(copy);
+        copy.iter().try_for_each(|copy| runner::copy_directory(&setup.dir, copy))?;
+        let is_program = updates.iter().any(|update| update.client_kind() == ClientKind::Program);
+        let client = if is_program { ClientKind::Program } else { ClientKind::Commands };
+        let (backend, mutant) = (args.backend.unwrap_or(first_backend), mutant_of(setup, args.mutant.as_deref())?);
+        // The number of status writes depends on the cluster, and a mutant may need any part of it.
+        let size = if setup.cluster.lean && mutant.is_none() && !args.all_writes { Size::Needed } else { Size::Full };
+        let cpus = std::thread::available_parallelism().map_or(1, NonZero::get);
+        Ok(Self {
+            // The small cluster of a program's cell mostly waits.
+            parallelism: if backend == Backend::Simulation || (is_program && size == Size::Needed) { cpus } else { 1 },
+            options: RunOptions {
+                backend,
+                seed: args.seed.unwrap_or(DEFAULT_SEED),
+                client: ClientOptions { access: sweep_inputs::access(args)?, files: copy },
+                ..RunOptions::new(TimingProfile::Fast, mutant, files.path().to_owned())
+            },
+            rows: row::select(&args.fault, args.duration, client).map_err(Failure::error)?,
+            secrets: sweep_inputs::secrets(args),
+            updates: Vec::new(),
+            checkpoints: Checkpoints::new(files.path(), cpus).keeping(updates.len() * CLUSTERS_PER_UPDATE),
+            client,
+            size,
+            _files: files,
+        })
+    }
+
     pub async fn run_cell(&self, update: usize, strikes: &[Strike]) -> anyhow::Result<CellRun> {
-        let Recorded { update, steps, writes } = &self.updates[update];
+        let Recorded { update, steps, baseline } = &self.updates[update];
         let strikes: Vec<_> =
             strikes.iter().map(|strike| (&self.rows[strike.fault], &steps[strike.step].position)).collect();
-        let (record, dir) = self.run(update, update.with(&strikes), self.options.backend).await?;
-        Ok(CellRun { finding: Finding::of(&record, writes), record, dir })
+        let (mut record, dir) = self.run(update.with(&strikes, self.size), &self.options).await?;
+        let secrets = self.secrets.with_objects_of(&record);
+        let finding = Finding::of(&record, Some(baseline), &secrets);
+        secrets.mask_record(&mut record);
+        Ok(CellRun { finding, record, dir })
+    }
+
+    /// Returns the number of requests that the fault of a row loses without any update.
+    pub async fn loss_without_update(&self, update: usize, row: &Row) -> anyhow::Result<usize> {
+        let (record, _dir) =
+            self.run(self.updates[update].update.without_update(row, self.size), &self.options).await?;
+        Ok(Finding::of(&record, None, &self.secrets).failed_requests)
     }
 
     /// Ends the checkpoints.
@@ -112,82 +163,102 @@ impl Sweeper {
         self.checkpoints.close().await;
     }
 
-    async fn record(&mut self, update: Update, backend: Backend, writes: Writes) -> anyhow::Result<Grid> {
-        let (record, _dir) = self.run(&update, update.with(&[]), backend).await?;
-        let without_faults = Finding::of(&record, &[]);
-        if let Some(problem) = record.arms.iter().find_map(|arm| arm.stopped.as_ref()) {
-            bail!("{problem}");
+    /// Runs an update twice. The first run shows which workloads change, and the two together what varies by chance.
+    async fn record(&mut self, mut update: Update, args: &SweepArgs, backend: Backend) -> anyhow::Result<Grid> {
+        let options = RunOptions { backend, ..self.options.clone() };
+        let other_seed = RunOptions { seed: options.seed.wrapping_add(1), ..options.clone() };
+        let (first, _) = self.run(update.without_faults(self.size), &other_seed).await?;
+        let other = self.check(&first)?;
+        let mut limits = Vec::new();
+        let mut services = match &args.service {
+            Some(name) => vec![services::named(name, first.arms[0].namespace(), &first)],
+            None if args.update.is_empty() => Vec::new(),
+            None => services::of_changed_workloads(&first),
+        };
+        for service in services.split_off(services.len().min(MAX_SERVICES)) {
+            limits.push(format!(
+                "service/{service} got no requests, because only {MAX_SERVICES} Services do; see --service."
+            ));
         }
-        if without_faults.outcome != Outcome::Violation {
-            ensure!(without_faults.outcome < Outcome::Inconclusive, "{}", without_faults.detail);
-            if let Some(failure) = record.notes.iter().find(|note| note.kind == NoteKind::CommandFailed) {
-                bail!("{}", failure.text);
+        let size = if backend == Backend::Simulation { Size::Full } else { self.size };
+        let mut record = loop {
+            if !args.update.is_empty() {
+                update.send_requests(&services);
             }
+            let (record, _) = self.run(update.without_faults(size), &options).await?;
+            let mut loads = record.arms.iter().skip(1).enumerate().filter(|_| args.service.is_none());
+            let Some((index, problem)) = loads.find_map(|(index, arm)| Some((index, arm.stopped.as_ref()?))) else {
+                break record;
+            };
+            limits.push(format!("service/{} got no requests: {problem}.", services.remove(index)));
+        };
+        let client = self.check(&record)?;
+        let goal = Goal::new(&client, &other, &args.ignore);
+        let uncompared = Vec::from_iter(goal.uncompared());
+        if !uncompared.is_empty() {
+            let (count, examples) = (uncompared.len(), uncompared[..uncompared.len().min(MAX_UNCOMPARED)].join(", "));
+            limits.push(format!("Runs without faults differ in {count} places, which are not compared: {examples}."));
         }
-        let steps = step::of_run(&record, writes);
-        ensure!(!steps.is_empty(), "it changes nothing in its namespace, so there is no step to break");
-        let service = record.arms.iter().find_map(|arm| Some(arm.load.as_ref()?.service.clone()));
-        let grid = Grid { name: update.name.clone(), service, without_faults, steps: steps.clone(), cells: Vec::new() };
-        self.updates.push(Recorded { update, steps, writes: record.writes });
+        step::generalize(&mut record.writes, &first.writes);
+        let steps = step::of_run(&record, if args.all_writes { Writes::All } else { Writes::Decisions }, self.client);
+        update.client.writes = Some(record.writes.iter().filter(|write| write.writer == Writer::Client).count());
+        if self.client == ClientKind::Program && args.timeout.is_none() {
+            let patience = (record.duration.saturating_sub(client.from) * PATIENCE_FACTOR).max(MIN_PATIENCE);
+            update.client.within = patience.saturating_add(args.duration.unwrap_or_default());
+            update.setup.settle = patience;
+        }
+        let mut loaded = record.arms.iter().filter_map(|arm| Some(arm.load.as_ref()?.service.clone()));
+        let grid = Grid {
+            name: update.name.clone(),
+            service: loaded.next(),
+            other_services: loaded.collect(),
+            limits: limits.iter().map(|text| self.secrets.mask(text)).collect(),
+            without_update: BTreeMap::new(),
+            without_faults: Finding::of(&record, None, &self.secrets),
+            steps: steps.clone(),
+            cells: Vec::new(),
+        };
+        let afterwards = match (&args.repair, args.no_repair) {
+            (_, true) => Afterwards::Nothing,
+            (Some(_), false) => Afterwards::Repair,
+            (None, false) => Afterwards::Repeat,
+        };
+        self.updates.push(Recorded { update, steps, baseline: Baseline { writes: record.writes, goal, afterwards } });
         Ok(grid)
     }
 
-    async fn run(&self, update: &Update, scenario: Scenario, backend: Backend) -> anyhow::Result<(Record, TempDir)> {
+    /// Fails unless a run without faults has updated this cluster. Also learns the values of its Secrets.
+    fn check(&mut self, record: &Record) -> anyhow::Result<ClientRecord> {
+        self.secrets = self.secrets.with_objects_of(record);
+        let hint = self.options.client.files.as_ref().map(|_| format!("\n{SANDBOX_HINT}")).unwrap_or_default();
+        if let Some(problem) = record.arms.iter().find_map(|arm| arm.stopped.as_ref()) {
+            bail!("{problem}{hint}");
+        }
+        let client = record.client.clone().ok_or_else(|| anyhow!("the update has not run"))?;
+        let Finding { outcome, detail, .. } = Finding::of(record, None, &self.secrets);
+        if outcome != Outcome::Violation {
+            if let Some(failure) = &client.first.failure {
+                bail!("{failure}{hint}");
+            }
+            let has_settled = record.arms.iter().flat_map(|arm| &arm.expected).all(|result| result.instead.is_none());
+            ensure!(has_settled && outcome != Outcome::Unmet, "{detail}");
+        }
+        ensure!(
+            record.writes.iter().any(|write| write.writer == Writer::Client),
+            "it wrote nothing to the cluster in its kubeconfig, so there is no step to break"
+        );
+        Ok(client)
+    }
+
+    async fn run(&self, stages: Stages, options: &RunOptions) -> anyhow::Result<(Record, TempDir)> {
         let dir = tempfile::tempdir().context("creating a temporary directory")?;
-        let options = RunOptions { backend, dir: dir.path().to_owned(), ..self.options.clone() };
-        let record = match backend {
-            Backend::Processes => runner::run(&scenario, &options, Observer::for_notes(|_| {})).await?,
+        let options = RunOptions { dir: dir.path().to_owned(), ..options.clone() };
+        let record = match options.backend {
+            Backend::Processes => runner::run(&stages[1], &options, Observer::for_notes(|_| {})).await?,
             Backend::Simulation => {
-                let stages = [update.setup.clone(), scenario].map(|scenario| Stage { scenario, files: Vec::new() });
-                self.checkpoints.run(&stages, &options).await?
+                self.checkpoints.run(&stages.map(|scenario| Stage { scenario, files: Vec::new() }), &options).await?
             }
         };
         Ok((record, dir))
     }
-}
-
-fn scenario(args: &SweepArgs, namespace: Option<&str>, files: &TempDir) -> Result<Scenario, Failure> {
-    let fallback_namespace = if args.check_store { "update" } else { "default" };
-    let mut scenario = match (&args.scenario, &args.filename[..]) {
-        (Some(name_or_path), _) => find(name_or_path, files.path())?,
-        (None, []) => chapter(files.path())?,
-        (None, paths) => {
-            Manifests { paths, command: &args.update, service: args.service.as_deref(), namespace, fallback_namespace }
-                .scenario()?
-        }
-    };
-    let cluster = &mut scenario.cluster;
-    cluster.recovery = args.recovery.unwrap_or(cluster.recovery);
-    // A lean cluster drops the requests of a frozen client, which the store must be able to reject, or to apply.
-    cluster.lean &= !args.check_store && cluster.recovery.is_default();
-    if args.check_store && cluster.checkers == 0 {
-        (cluster.checkers, cluster.readers, cluster.watchers) = (1, 1, 1);
-    }
-    let name = scenario.name.clone();
-    check_images_of(&scenario, &name)?;
-    select_arm(scenario, &name, args.arm.as_deref())
-}
-
-/// Returns the arguments that determine what happens in a cell.
-fn arguments(args: &SweepArgs, namespace: Option<&str>) -> String {
-    let mut words = Vec::from_iter(args.scenario.clone());
-    let single = [
-        ("--arm", args.arm.clone()),
-        ("--service", args.service.clone()),
-        ("--namespace", namespace.map(str::to_owned)),
-        ("--for", args.duration.map(squall_api::duration::format)),
-        ("--seed", args.seed.map(|seed| seed.to_string())),
-        ("--recovery", args.recovery.map(|recovery| recovery.as_str().to_owned())),
-        ("--mutant", args.mutant.clone()),
-    ];
-    let files = args.filename.iter().map(|path| ("-f", Some(path.display().to_string())));
-    let faults = args.fault.iter().map(|fault| ("--fault", Some(fault.clone())));
-    words.extend(
-        files.chain(faults).chain(single).filter_map(|(flag, value)| Some([flag.to_owned(), value?])).flatten(),
-    );
-    let switches =
-        [("--all-writes", args.all_writes), ("--check-store", args.check_store), ("--", !args.update.is_empty())];
-    words.extend(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
-    words.extend(args.update.iter().cloned());
-    command_line::join(&words)
 }

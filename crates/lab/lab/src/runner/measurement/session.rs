@@ -64,7 +64,7 @@ pub fn measure<'a>(
         let (cluster, client) = start_cluster(scenario, options).await?;
         let recorder = Recorder::start(client.clone()).await?;
         let observer = Observer::for_notes(|_| {});
-        let runner = Runner::new(cluster, &client, &recorder, scenario, options.timing, Arc::default(), observer);
+        let runner = Runner::new(cluster, &client, &recorder, scenario, options, Arc::default(), observer);
         let runner = &Arc::new(runner);
         let arms = Arms::new(runner.clone()).finish(scenario, &options.cancel).await?;
         let mut commands = arms.iter().flat_map(|arm| &arm.steps).filter(|step| step.obstacle.is_none());

@@ -1,5 +1,12 @@
 //! Follows an apiserver's journal, which is its log of all writes to the store. Provides every change, and the latest
 //! state of each object, as JSON. This covers every kind, including custom resources.
+//!
+//! [`Aliases`] and [`fields`] remove what differs between any two runs, so that their objects can be compared. `snapshot`
+//! applies them to the objects of clients.
+
+mod aliases;
+pub mod fields;
+mod snapshot;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +23,8 @@ use squall_platform::time::Instant;
 use tokio::sync::watch;
 
 use crate::tap::LEADER_ANNOTATION;
+pub use aliases::Aliases;
+pub use snapshot::{Snapshot, snapshots};
 
 /// The resources that are skipped because they change continuously.
 const SKIPPED_RESOURCES: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];

@@ -2,7 +2,8 @@
 
 use std::collections::HashMap;
 
-use squall_lab::objects::Change;
+use super::Change;
+use crate::tap::name_pattern;
 
 /// The length of a UID and the maximum length of a name.
 const UID_LEN: usize = 36;
@@ -10,9 +11,25 @@ const MAX_NAME_LEN: usize = 253;
 
 /// Maps the generated names and UIDs of a run to aliases that are the same in every run.
 #[derive(Default)]
-pub struct Aliases(pub(super) HashMap<String, String>);
+pub struct Aliases(HashMap<String, String>);
 
 impl Aliases {
+    /// Returns the aliases of the objects that `changes` create. `is_invented` gets a kind and a name, and says whether
+    /// a client has made that name up for this run.
+    pub fn of(changes: &[Change], is_invented: impl Fn(&'static str, &str) -> bool) -> Self {
+        let mut aliases = Self::default();
+        for change in changes.iter().filter(|change| change.is_new) {
+            let name = change.meta("name");
+            let mut alias = aliases.apply_to(&name_pattern(name, change.meta("generateName")));
+            if !alias.contains('*') && is_invented(change.kind.info().kind, &alias) {
+                alias = "*".to_owned();
+            }
+            aliases.0.extend((alias != name).then(|| (name.to_owned(), alias)));
+            aliases.0.insert(change.meta("uid").to_owned(), "*".to_owned());
+        }
+        aliases
+    }
+
     /// Returns a name for the object that is the same in every run, such as `Pod default/web-*`.
     pub fn object_name(&self, change: &Change) -> String {
         let qualified_name = [change.meta("namespace"), change.meta("name")].map(|name| self.apply_to(name)).join("/");

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
-use squall_lab::objects::Change;
 
+use super::Change;
 use super::aliases::Aliases;
 
 /// Stands for a timestamp or a message. Only the presence of such a field is recorded.

@@ -1,0 +1,214 @@
+//! Runs a `client` step, and later its repair. Records the objects before and after each, which a sweep compares.
+
+use std::fmt::{self, Display};
+use std::pin::pin;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use super::arm::{ArmRunner, is_tolerated};
+use super::arm_state::UserActivity;
+use super::faults::Directive;
+use super::launcher::Started;
+use super::writes::Writer;
+use crate::faults::CommandState;
+use crate::objects::{Snapshot, snapshots};
+use crate::scenario::{Client, Condition, Exit, Step};
+
+/// What a client has done.
+#[derive(Debug, Clone)]
+pub struct ClientRecord {
+    /// When it started.
+    pub from: Duration,
+    /// When it ended.
+    pub to: Duration,
+    /// The objects at its start.
+    pub before: Snapshot,
+    /// The result of its steps.
+    pub first: Attempt,
+    /// The result of its repair, if that has run.
+    pub second: Option<Attempt>,
+}
+
+/// One run of a client.
+#[derive(Debug, Clone)]
+pub struct Attempt {
+    /// Why it did not complete its steps.
+    pub failure: Option<ClientFailure>,
+    /// The objects once the cluster had settled.
+    pub objects: Snapshot,
+}
+
+/// Why a client did not complete its steps.
+#[derive(Debug, Clone, Default)]
+pub struct ClientFailure {
+    /// Which step failed, and how.
+    pub text: String,
+    /// What its command printed.
+    pub output: String,
+    /// Whether a fault sent a fatal signal to the client.
+    pub is_interrupted: bool,
+}
+
+/// A client that has ended, and whose objects have not been read yet.
+pub(super) struct ClientRun {
+    client: Client,
+    from: Duration,
+    to: Duration,
+    start_revision: u64,
+    failure: Option<ClientFailure>,
+}
+
+impl Display for ClientFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)?;
+        self.output.trim_end().lines().try_for_each(|line| write!(f, "\n    {line}"))
+    }
+}
+
+impl ClientFailure {
+    fn new(text: String) -> Self {
+        Self { text, ..Self::default() }
+    }
+}
+
+impl ArmRunner {
+    pub(super) async fn run_client(&mut self, client: &Client) -> anyhow::Result<()> {
+        let (from, start_revision) = (self.state.runner.now(), self.revision().await);
+        let failure = self.attempt(&client.steps, client.within).await?;
+        match failure {
+            Some(failure) if !client.optional => bail!("{failure}"),
+            failure => {
+                let run =
+                    ClientRun { client: client.clone(), from, to: self.state.runner.now(), start_revision, failure };
+                self.client = client.optional.then_some(run);
+                Ok(())
+            }
+        }
+    }
+
+    /// Hands the recorded writes to the runner. If there was a client, runs its repair, and hands over its record too.
+    pub(super) async fn conclude(&mut self, settle: Duration) -> anyhow::Result<()> {
+        let runner = self.state.runner.clone();
+        let mut writes = self.take_writes();
+        let Some(ClientRun { client, from, to, start_revision, failure }) = self.client.take() else {
+            runner.writes.lock().extend(writes);
+            return Ok(());
+        };
+        // The lab promotes Argo Rollouts as the admin too.
+        writes.retain(|write| write.writer != Writer::Client || write.at <= to);
+        let made = writes.iter().filter(|write| write.writer == Writer::Client).count();
+        runner.writes.lock().extend(writes);
+        let mut revisions = vec![start_revision, self.revision().await];
+        let mut failures = vec![failure];
+        if !client.repair.is_empty() && (failures[0].is_some() || client.writes.is_some_and(|usual| usual != made)) {
+            self.state.note("repairing what the client has left".to_owned());
+            let steps = [client.repair, vec![Step::until(Condition::AllSettled { promote: true }, settle)]].concat();
+            failures.push(self.attempt(&steps, client.within.saturating_add(settle)).await?);
+            revisions.push(self.revision().await);
+        }
+        let read = timeout(settle, snapshots(&runner.client, &revisions)).await;
+        let mut objects = read.unwrap_or_else(|late| Err(late.into())).context("reading the journal")?.into_iter();
+        let before = objects.next().unwrap_or_default();
+        let mut attempts = failures.into_iter().zip(objects).map(|(failure, objects)| Attempt { failure, objects });
+        let (first, second) = (attempts.next(), attempts.next());
+        *runner.client_record.lock() = first.map(|first| ClientRecord { from, to, before, first, second });
+        Ok(())
+    }
+
+    async fn revision(&self) -> u64 {
+        self.state.runner.catch_up().await;
+        self.state.runner.state_reader.revision()
+    }
+
+    /// Runs steps until one fails. The faults on the client end with it. An error means that the run cannot go on.
+    async fn attempt(&mut self, steps: &[Step], within: Duration) -> anyhow::Result<Option<ClientFailure>> {
+        let (state, arm) = (self.state.clone(), Arc::clone(&self.arm));
+        let on_client = arm.steps.iter().filter_map(Step::fault).filter(|step| step.fault.is_on_client());
+        let faults: Vec<_> =
+            on_client.filter_map(|step| Some((&step.name, self.directives.get(&step.name)?.clone()))).collect();
+        let heal = async || {
+            let had_faults = faults.iter().any(|(name, _)| !state.healed.borrow().contains(*name));
+            for (name, directives) in &faults {
+                directives.send_replace(Directive::Heal);
+                state.wait_until_healed(name).await;
+            }
+            had_faults
+        };
+        let interruption = CancellationToken::new();
+        state.commands.set_client(Some(interruption.clone()));
+        let ended = {
+            let mut run = pin!(self.run_client_steps(steps, &interruption));
+            match timeout(within, &mut run).await {
+                Err(_) if heal().await => timeout(within, run).await,
+                ended => ended,
+            }
+        };
+        state.commands.set_client(None);
+        let running = state.commands.running_clients();
+        let result = ended.unwrap_or_else(|_| {
+            let output = running.iter().map(|name| state.commands.output(name)).collect();
+            Err(ClientFailure { output, ..ClientFailure::new(format!("the command did not end within {within:?}")) })
+        });
+        for name in running.iter().filter(|_| result.is_err()) {
+            // This fails only if the command has just exited.
+            state.commands.kill(name).ok();
+        }
+        heal().await;
+        self.launcher.check_workspace()?;
+        let failure = result.err().map(|it| ClientFailure { is_interrupted: interruption.is_cancelled(), ..it });
+        failure.iter().for_each(|failure| state.note(format!("the client has ended: {failure}")));
+        Ok(failure)
+    }
+
+    async fn run_client_steps(
+        &mut self,
+        steps: &[Step],
+        interruption: &CancellationToken,
+    ) -> Result<(), ClientFailure> {
+        let mut changing = Vec::new();
+        for step in steps {
+            let killed = || ClientFailure::new(format!("it was killed before the end of: {step}"));
+            let failed = |error: anyhow::Error| ClientFailure::new(format!("{step}: {error:#}"));
+            if interruption.is_cancelled() {
+                return Err(killed());
+            }
+            match self.launcher.start_for_client(step).await.map_err(failed)? {
+                Some(command) if !command.is_in_background => self.wait_for_command(step, &command).await?,
+                Some(command) => changing.extend(step.is_mutating().then_some((step, command))),
+                None => match interruption.run_until_cancelled(self.run_step(step)).await.ok_or_else(killed)? {
+                    Err(error) if !is_tolerated(step, &error) => return Err(failed(error)),
+                    _ => {}
+                },
+            }
+            if step.is_mutating() {
+                self.state.runner.catch_up().await;
+            }
+        }
+        for (step, command) in changing {
+            self.wait_for_command(step, &command).await?;
+        }
+        Ok(())
+    }
+
+    async fn wait_for_command(&self, step: &Step, Started { name, exit, .. }: &Started) -> Result<(), ClientFailure> {
+        let ended = Condition::Command { name: name.clone(), is: CommandState::Ended };
+        let code = loop {
+            // Without a time limit, this condition cannot fail. The exit code may come a moment later.
+            drop(self.state.wait_until(&ended, Duration::MAX, UserActivity::Ongoing).await);
+            match self.state.commands.exit_code(name) {
+                Some(code) => break code,
+                None => tokio::task::yield_now().await,
+            }
+        };
+        let end = match (code, exit) {
+            (-1, _) => "was killed".to_owned(),
+            (0, Exit::Success) | (1.., Exit::Failure) | (_, Exit::Any) => return Ok(()),
+            (code, _) => format!("exited with {code}"),
+        };
+        Err(ClientFailure { output: self.state.commands.output(name), ..ClientFailure::new(format!("`{step}` {end}")) })
+    }
+}

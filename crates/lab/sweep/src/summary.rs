@@ -1,0 +1,101 @@
+//! Describes a map in a few sentences.
+
+use std::cmp::Reverse;
+use std::ops::RangeInclusive;
+
+use crate::cell::Outcome;
+use crate::map::{Cell, Grid, Map};
+use crate::mark::Mark;
+use crate::plan::Strike;
+use crate::row;
+
+/// Consecutive steps at which a fault has the same result.
+struct Window<'a> {
+    grid: &'a Grid,
+    fault: usize,
+    mark: Mark,
+    steps: RangeInclusive<usize>,
+}
+
+/// Returns the summary, which starts with the worst window.
+pub fn sentences(map: &Map) -> Vec<String> {
+    let marks = map.examples();
+    let of_mark = |mark: Mark| compare(map, mark.verb(), |grid, cell| map.mark(grid, cell) == mark);
+    let windows = map.updates.iter().flat_map(|grid| windows(map, grid));
+    // An inconclusive run says nothing about the update.
+    let harmful = windows.filter(|window| window.mark >= Mark::AddedLoss && window.mark != Mark::Inconclusive);
+    let worst = harmful.min_by_key(|it| (Reverse(it.mark), it.fault, Reverse(it.steps.end() - it.steps.start())));
+    let mut summary = Vec::from_iter(worst.map(|window| describe(map, &window)));
+    summary.push(compare(map, Mark::HalfDone.verb(), |_, cell| cell.finding.outcome == Outcome::HalfDone));
+    if map.cells().any(|cell| cell.finding.second_run.is_some()) {
+        summary.push(of_mark(Mark::NeedsPerson));
+    }
+    summary.push(match map.updates.iter().any(|grid| grid.service.is_some()) {
+        true => compare(map, "loses requests", |_, cell| {
+            cell.finding.failed_requests > 0 || cell.finding.outcome == Outcome::LostRequests
+        }),
+        false => "No requests were sent.".to_owned(),
+    });
+    if marks.contains_key(&Mark::UsualLoss) {
+        let verb = "loses more than the fault and the update do separately";
+        summary.push(compare(map, verb, |grid, cell| map.mark(grid, cell) == Mark::AddedLoss));
+    }
+    let rare = [Mark::RolledBack, Mark::Violation, Mark::TwoLeaders, Mark::Unmet, Mark::Inconclusive];
+    summary.extend(rare.into_iter().filter(|mark| marks.contains_key(mark)).map(of_mark));
+    if !marks.contains_key(&Mark::Violation) && !marks.contains_key(&Mark::TwoLeaders) {
+        summary.push("No invariant was broken.".to_owned());
+    }
+    let (cells, misses) = (map.cells().count(), map.cells().filter(|cell| cell.finding.missed_faults > 0).count());
+    summary.extend((misses > 0).then(|| format!("At {misses} of {cells} points, a fault found nothing to hit.")));
+    let left_out = map.size.saturating_sub(cells);
+    if left_out > 0 {
+        let causes: Vec<String> = map.series.missing().into_iter().chain(map.left_out_by.iter().cloned()).collect();
+        summary.push(format!("{left_out} of {} cells were left out, at random: {}.", map.size, causes.join(", ")));
+    }
+    summary
+}
+
+fn windows<'a>(map: &Map, grid: &'a Grid) -> Vec<Window<'a>> {
+    let shown = map.shown(grid);
+    let mut windows: Vec<Window<'_>> = Vec::new();
+    for (fault, step) in (0..map.faults.len()).flat_map(|fault| (0..grid.steps.len()).map(move |step| (fault, step))) {
+        let Some(&(mark, _)) = shown.get(&Strike { step, fault }).filter(|(_, cell)| cell.strikes.len() == 1) else {
+            continue;
+        };
+        match windows.last_mut().filter(|it| (it.fault, it.mark, it.steps.end() + 1) == (fault, mark, step)) {
+            Some(window) => window.steps = *window.steps.start()..=step,
+            None => windows.push(Window { grid, fault, mark, steps: step..=step }),
+        }
+    }
+    windows
+}
+
+fn describe(map: &Map, Window { grid, fault, mark, steps }: &Window<'_>) -> String {
+    let write = |index: usize| {
+        let step = &grid.steps[index];
+        let object = if step.object.is_empty() { &step.position.resource } else { &step.object };
+        format!("the write of {object} (step {})", index + 1)
+    };
+    let (first, next) = (*steps.start(), steps.end() + 1);
+    // A fault strikes after its write. The window is known to end only where the next step has been tried too.
+    let time = match map.shown(grid).contains_key(&Strike { step: next, fault: *fault }) {
+        true => format!("between {} and {}", write(first), write(next)),
+        false if next - first == 1 => format!("at {}", write(first)),
+        false => format!("at any step from {} to {}", write(first), write(next - 1)),
+    };
+    format!("`{}` {} if {} {time}.", grid.name, mark.verb(), row::event(&map.faults[*fault]))
+}
+
+fn compare(map: &Map, verb: &str, counts: impl Fn(&Grid, &Cell) -> bool) -> String {
+    let clause = |(index, grid): (usize, &Grid)| {
+        let count = grid.cells.iter().filter(|cell| counts(grid, cell)).count();
+        let share =
+            format!("{} of {}", if count == 0 { "none".to_owned() } else { count.to_string() }, grid.cells.len());
+        if index == 0 {
+            format!("`{}` {verb} at {share} points", grid.name)
+        } else {
+            format!("`{}` at {share}", grid.name)
+        }
+    };
+    map.updates.iter().enumerate().map(clause).collect::<Vec<_>>().join(", ") + "."
+}

@@ -1,0 +1,196 @@
+//! Turns the flags of `squall chaos sweep` into the updates to sweep.
+
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::Context;
+use clap::CommandFactory;
+use squall_lab::scenario::{Ctl, Exit, Program, Step, command_line};
+use squall_server::flags::ClientAccess;
+use squall_sweep::secrets::Secrets;
+use squall_sweep::subject::{Manifests, Subject, chapter};
+use squall_sweep::update::Update;
+
+use super::find;
+use super::run::{check_images_of, select_arm};
+use crate::Extension;
+use crate::cli::{Cli, SweepArgs};
+use crate::failure::Failure;
+
+/// How long a command may take in virtual time, and a program in real time.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
+const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// Returns the updates. The built-in files must have been unpacked into `files`.
+pub async fn updates(args: &SweepArgs, namespace: Option<&str>, files: &Path) -> Result<Vec<Update>, Failure> {
+    let mut updates = if args.update.is_empty() {
+        let scenario = match &args.scenario {
+            Some(name_or_path) => find(name_or_path, files)?,
+            None => chapter(files)?,
+        };
+        let name = scenario.name.clone();
+        check_images_of(&scenario, &name)?;
+        Update::of_arms(&select_arm(scenario, &name, args.arm.as_deref())?).map_err(Failure::error)?
+    } else {
+        let update = subject(args, namespace).await?.update();
+        select_arm(update.setup.clone(), "the command line", args.arm.as_deref())?;
+        vec![update]
+    };
+    let repair = args.repair.as_deref().map(step_of_line).transpose()?;
+    for Update { setup, client, .. } in &mut updates {
+        let cluster = &mut setup.cluster;
+        cluster.recovery = args.recovery.unwrap_or(cluster.recovery);
+        // A lean cluster drops the requests of a frozen client, which the store must be able to reject, or to apply.
+        cluster.lean &= !args.check_store && cluster.recovery.is_default();
+        if args.check_store && cluster.checkers == 0 {
+            (cluster.checkers, cluster.readers, cluster.watchers) = (1, 1, 1);
+        }
+        if cluster.checkers > 0 && setup.arms.iter().any(|arm| arm.namespace() == "default") {
+            return Err(Failure::error(
+                "the clients that check the store write in the namespace default, so the update needs another",
+            ));
+        }
+        if args.no_repair || repair.is_some() {
+            client.repair = Vec::from_iter(repair.clone());
+        }
+    }
+    Ok(updates)
+}
+
+async fn subject(args: &SweepArgs, namespace: Option<&str>) -> Result<Subject, Failure> {
+    let command = step_of(&args.update);
+    if !command.is_mutating() {
+        return Err(Failure::error("the command changes nothing; name an update, like: apply -f v2.yaml"));
+    }
+    let fallback = namespace.unwrap_or(if args.check_store { "update" } else { "default" });
+    let manifests = match Extension::installed().filter(|_| !args.filename.is_empty()) {
+        Some(extension) => (extension.load_manifests)(&args.filename, fallback).await?,
+        None => Manifests::read(&args.filename)?,
+    };
+    let install = args.install.as_deref().map(step_of_line).transpose()?;
+    let has_program = install.iter().chain([&command]).any(|step| matches!(step, Step::Program(_)));
+    Ok(Subject {
+        namespace: namespace.or(manifests.namespace()).unwrap_or(fallback).to_owned(),
+        timeout: args.timeout.unwrap_or(if has_program { PROGRAM_TIMEOUT } else { COMMAND_TIMEOUT }),
+        dir: std::env::current_dir().context("finding the working directory")?,
+        manifests,
+        install,
+        command,
+    })
+}
+
+/// Returns the step that runs a command. Squall stands in for kubectl if it knows the command and all of its flags.
+fn step_of(words: &[String]) -> Step {
+    let is_understood = |args: &[String]| {
+        Cli::from_args(["ctl".into()].into_iter().chain(args.iter().map(Into::into)).collect()).is_ok()
+    };
+    let own = match words {
+        [first, rest @ ..] if first == "squall" || first == "ctl" || (first == "kubectl" && is_understood(rest)) => {
+            rest
+        }
+        [first, ..] if first.starts_with('-') || Cli::command().find_subcommand(first).is_some() => words,
+        _ => return Step::Program(Program { args: words.to_vec() }),
+    };
+    Step::Ctl(Ctl { args: own.to_vec(), background: None, exit: Exit::Success })
+}
+
+/// Like [`step_of`], for the value of a flag. A shell runs it if it has more than words and quotes.
+fn step_of_line(line: &str) -> Result<Step, Failure> {
+    let words = shlex::split(line).filter(|words| !words.is_empty());
+    let words = words
+        .ok_or_else(|| Failure::error(format!("{line:?} is no command: it is empty, or has unbalanced quotes")))?;
+    let has_operator = words.iter().any(|word| ["&&", "||", "|", ";"].contains(&word.as_str()) || word.ends_with(';'));
+    Ok(match step_of(&words) {
+        own @ Step::Ctl(_) if !has_operator => own,
+        program if !line.contains(|letter| "&|;<>$`*?~\n".contains(letter)) && !words[0].contains('=') => program,
+        _ => Step::Program(Program { args: ["sh", "-c", line].map(str::to_owned).into() }),
+    })
+}
+
+/// Returns what the user allows a program, with canonical paths.
+pub fn access(args: &SweepArgs) -> anyhow::Result<ClientAccess> {
+    let canonical = |path: &PathBuf| path.canonicalize().with_context(|| format!("--allow-path {}", path.display()));
+    if let Some(name) = args.access.allow_env.iter().find(|name| std::env::var_os(name).is_none()) {
+        anyhow::bail!("--allow-env: the variable {} is not set", name.split('=').next().unwrap_or_default());
+    }
+    let allow_path = args.access.allow_path.iter().map(canonical).collect::<anyhow::Result<_>>()?;
+    Ok(ClientAccess { allow_path, ..args.access.clone() })
+}
+
+/// Returns the secret values that the user passes to the client.
+pub fn secrets(args: &SweepArgs) -> Secrets {
+    let mut secrets = Secrets::default();
+    args.access.allow_env.iter().flat_map(std::env::var).for_each(|value| secrets.add(&value));
+    for words in
+        args.install.iter().chain(&args.repair).filter_map(|line| shlex::split(line)).chain([args.update.clone()])
+    {
+        secrets.add_assignments(&words);
+    }
+    secrets
+}
+
+/// Returns the arguments that determine what happens in a cell.
+pub fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
+    let mut words = Vec::from_iter(args.scenario.clone());
+    let single = [
+        ("--arm", args.arm.clone()),
+        ("--install", args.install.clone()),
+        ("--repair", args.repair.clone()),
+        ("--service", args.service.clone()),
+        ("--namespace", namespace.map(str::to_owned)),
+        ("--for", args.duration.map(squall_api::duration::format)),
+        ("--timeout", args.timeout.map(squall_api::duration::format)),
+        ("--seed", args.seed.map(|seed| seed.to_string())),
+        ("--recovery", args.recovery.map(|recovery| recovery.as_str().to_owned())),
+        ("--mutant", args.mutant.clone()),
+    ];
+    let files = args.filename.iter().map(|path| ("-f", Some(path.display().to_string())));
+    let faults = args.fault.iter().map(|fault| ("--fault", Some(fault.clone())));
+    let ignored = args.ignore.iter().map(|field| ("--ignore", Some(field.clone())));
+    let flags = files.chain(faults).chain(ignored).chain(single);
+    words.extend(flags.filter_map(|(flag, value)| Some([flag.to_owned(), value?])).flatten());
+    words.extend(args.access.to_args().into_iter().map(|word| word.to_string_lossy().into_owned()));
+    let switches = [
+        ("--all-writes", args.all_writes),
+        ("--check-store", args.check_store),
+        ("--no-repair", args.no_repair),
+        ("--", !args.update.is_empty()),
+    ];
+    words.extend(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
+    words.extend(args.update.iter().cloned());
+    words
+}
+
+/// Returns a command line for a report. It is masked before it is quoted, so that the quotes stay balanced.
+pub fn masked_line(words: &[String], secrets: &Secrets) -> String {
+    // A credential may be recognizable only by the flag before it.
+    let mask = |(index, word): (usize, &String)| {
+        let flag =
+            index.checked_sub(1).map(|it| words[it].as_str()).filter(|it| it.starts_with("--") && !it.contains('='));
+        let prefix = flag.map(|flag| format!("{flag} ")).unwrap_or_default();
+        let masked = secrets.mask(&format!("{prefix}{word}"));
+        masked.strip_prefix(&prefix).unwrap_or(&masked).to_owned()
+    };
+    command_line::join(&Vec::from_iter(words.iter().enumerate().map(mask)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_squall_does_not_understand_is_a_program() {
+        for (line, expected) in [
+            ("set image deployment/web web=v2", "ctl set image deployment/web web=v2"),
+            ("kubectl apply -f v2.yaml", "ctl apply -f v2.yaml"),
+            ("squall apply --typo", "ctl apply --typo"),
+            ("kubectl apply -k prod", "kubectl apply -k prod"),
+            ("helm upgrade web ./chart --set a=b", "helm upgrade web ./chart --set a=b"),
+            ("./apply -f x", "./apply -f x"),
+            ("kubectl apply -f a && ./check", "sh -c 'kubectl apply -f a && ./check'"),
+            ("TAG=v1 ./deploy.sh", "sh -c 'TAG=v1 ./deploy.sh'"),
+        ] {
+            assert_eq!(step_of_line(line).ok().map(|step| step.to_string()).as_deref(), Some(expected));
+        }
+    }
+}
