@@ -102,7 +102,7 @@ pub struct TestArgs {
     /// Also make the runs that are not expected to change a finding
     ///
     /// Every workload is simulated, even if another has the same shape. Several pods always get three seeds, and each fix
-    /// is verified alone in every check.
+    /// is verified alone in every check. The test of a change also runs the checks whose result the change cannot alter.
     #[arg(long)]
     pub exhaustive: bool,
     /// Test again whenever a file is saved, until Ctrl-C
@@ -255,7 +255,8 @@ pub struct OldVersionArgs {
     pub from_cluster: bool,
     /// Pass with a warning if the untested parts of a change could not be tested before either
     ///
-    /// A change that makes something untestable, or adds something that cannot be rendered, still exits with 4.
+    /// The old version must have had the same obstacle. Template lines that no tested values render are allowed too. A change
+    /// that makes something untestable, or adds something that cannot be rendered, still exits with 4.
     #[arg(long, help_heading = CHANGE)]
     pub allow_existing_gaps: bool,
     /// Values file for the old version, in place of the other values files

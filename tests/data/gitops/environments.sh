@@ -21,10 +21,25 @@ sed -i 's/, password: Yg==//' keys/one/all.yaml; change; has 'exit 1' 'error rem
 change --environment clusters/west; has 'exit 0'
 change --environment north; has 'exit 2'
 
-## A file that nothing deploys fails only if it is named
-put attic/new.yaml "$(deployment new | sed s,apps/v1,extensions/v1beta1,)"
-change; has 'exit 0' 'nothing deploys it'
-change attic/new.yaml; has 'exit 1'
+## A workload that nothing deploys is tested only if the change edits it
+put settings/a.yaml "$(secret a)"
+change; has 'exit 0' 'nothing deploys it' '"coverage":"partial"'
+git mv attic archive; change; has 'exit 0'
+put scripted/new.yaml "$(deployment new | sed s,apps/v1,extensions/v1beta1,)"
+change; has 'exit 1' '"target":"scripted"'; lacks '"target":"archive"'
+change --exclude scripted; has 'exit 0'
+
+## An object in a file that nothing deploys is missing, wherever that file lies
+overlay bases/login "$(object external-secrets.io/v1 ExternalSecret token 'data: [{secretKey: a}]')"; commit
+put apps/one/all.yaml "$(deployment web "$(reads token a)")"
+change; has 'exit 1' 'error not-deployed' bases/login/all.yaml
+
+## Roots that define one Application differently are in different clusters
+for name in dev prod; do
+    put "roots/$name.yaml" "$(application "root-$name" "path: argo/$name")"
+    put "argo/$name/web.yaml" "$(application web "path: web/$name")"; put "web/$name/all.yaml" "$(pod web)"
+done
+result=$(squall test . --environments --offline); has 'environment roots (dev.yaml: root-dev)' 'environment roots (prod.yaml'
 
 ## A file that nothing deploys provides nothing
 put apps/one/flags.yaml '{apiVersion: v1, kind: ConfigMap, metadata: {name: flags}}'

@@ -62,3 +62,31 @@ install "$address/charts"; bump sync/a.yaml
 serve "$(git --exec-path)/git-daemon" --verbose --export-all --listen=127.0.0.1 --port="$port" --base-path="$served"
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.git://$address/.insteadOf GIT_CONFIG_VALUE_0=https://$address/
 put web/kustomization.yaml "resources: ['https://$address/team/jobs//base?ref=1.0.0']"; bump web/kustomization.yaml
+
+## A temporary failure is tried again, and is never an existing gap
+package; helm repo index "$served"
+cat >"$served/server.py" <<'END'
+import http.server, os, sys
+class Handler(http.server.SimpleHTTPRequestHandler):
+    def do_GET(self):
+        statuses = open("statuses").read().split()
+        open("statuses", "w").write(" ".join(statuses[1:]))
+        self.send_error(int(statuses[0])) if statuses else super().do_GET()
+os.chdir(sys.argv[1])
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[2])), Handler).serve_forever()
+END
+respond() { rm -rf "$XDG_CACHE_HOME"; yes "$1" | head -n "$2" >"$served/statuses"; }
+respond 503 1; serve python3 "$served/server.py" "$served" "$port"
+install "http://$address"; commit; sed -i s/1.0.0/2.0.0/ sync/a.yaml
+fetch; has 'exit 0'
+respond 429 99; fetch; change --allow-existing-gaps; has 'exit 4' 'try again later'
+respond 401 99; fetch; change --allow-existing-gaps; has 'exit 0' '401 Unauthorized' '"coverage":"partial"'
+
+## A remote base may have symbolic links
+(
+    git init -q "$served/team/jobs"; cd "$served/team/jobs"; overlay base ''; ln -sf ../linked/job.yaml base/all.yaml; ln -s real linked
+    for version in 1.0.0 2.0.0; do put real/job.yaml "$(job migrate $version)"; commit; git tag $version; done
+)
+serve "$(git --exec-path)/git-daemon" --verbose --export-all --listen=127.0.0.1 --port="$port" --base-path="$served"
+export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.git://$address/.insteadOf GIT_CONFIG_VALUE_0=https://$address/
+put web/kustomization.yaml "resources: ['https://$address/team/jobs//base?ref=1.0.0']"; bump web/kustomization.yaml

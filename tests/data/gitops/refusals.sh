@@ -63,3 +63,34 @@ put apps/all.yaml "$class" "$(claim 'data, annotations: {argocd.argoproj.io/sync
     "$(deployment web '' 'volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]')"
 change; has 'error blocked-upgrade: the sync hangs'
 sed -i 's/"-1"/"0"/' apps/all.yaml; change; lacks 'the sync hangs'
+
+## Flux waits for `dependsOn`
+syncs() { put sync/a.yaml "$(kustomization "$1" "path: apps, targetNamespace: a, $2")" "$(kustomization b 'path: apps, targetNamespace: b, dependsOn: [{name: a}]')"; }
+syncs a; commit
+syncs renamed; change; has 'exit 1' 'Kustomization a, which does not exist'
+syncs a 'dependsOn: [{name: b}]'; change; has 'exit 1' 'cycle'
+syncs a 'interval: 1m'; change; has 'exit 0'
+
+## A HelmRelease waits for another
+releases() { overlay "$1" "$(release "$2" 'sourceRef: {kind: GitRepository, name: a}' "$3")" 'namespace: a'; }
+chart; releases one a; releases two b 'dependsOn: [{name: a}]'; commit
+releases two b 'dependsOn: [{name: a}], values: {a: b}'; change; has 'exit 0'
+git checkout -q .; releases one renamed; change; has 'exit 1' 'HelmRelease a, which does not exist'
+
+## An AppProject limits its Applications
+project() { put sync/project.yaml "$(object argoproj.io/v1alpha1 AppProject team "sourceRepos: ['*'], destinations: [{server: '*', namespace: '$1'}], $2")"; }
+put sync/a.yaml "$(application a 'path: apps' 'project: team, destination: {name: in-cluster, namespace: shop}')"
+project 'sh*'; commit
+project other; change; has 'exit 1' 'no destination for the namespace shop'
+project 'sh*' "namespaceResourceBlacklist: [{group: '', kind: PersistentVolumeClaim}]"; change; has 'exit 1' 'the kind PersistentVolumeClaim'
+project 'sh*'; overlay apps '{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: a}}'
+change; has 'exit 1' 'the kind ClusterRole'
+project '*' "clusterResourceWhitelist: [{group: '*', kind: '*'}]"; change; has 'exit 0'
+
+## Helm refuses a stale lock file
+chart; put lib/Chart.yaml '{apiVersion: v2, name: lib, version: 1.0.0}'
+echo "{apiVersion: v2, name: chart, version: 1.0.0, dependencies: [{name: lib, version: '>=1.0.0 <2', repository: 'file://../lib',
+  condition: a.b, tags: [c], alias: d, import-values: [{parent: e, child: f}]}]}" >chart/Chart.yaml
+commit; helm dependency update chart; rm -r chart/charts
+change; has 'exit 0'; lacks 'out of sync'; commit
+sed -i 's/<2/<3/' chart/Chart.yaml; change; has 'exit 1' 'out of sync'

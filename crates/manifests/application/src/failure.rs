@@ -90,6 +90,9 @@ impl Gap {
 }
 
 impl Failure {
+    /// The key of a program that cannot read the data which another version of it has written.
+    pub const DATA_FORMAT: &str = "format";
+
     /// Creates a presumed failure at `site`. Its subject is the object of that site.
     pub(crate) fn new(outcome: Outcome, site: Site, key: impl Into<String>, message: String, hint: &str) -> Self {
         Self {

@@ -2,7 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::Arc;
 
+use crate::gap::Gap;
 use crate::target::{Document, Input, Skipped, Target};
 
 /// The old version of all manifests in a test.
@@ -21,11 +23,8 @@ pub struct Base {
     /// The values files of the unchanged targets. `--fix` must not edit these files, because no fix was verified for
     /// those targets.
     pub unchanged_values: Vec<PathBuf>,
-    /// The changes that could not be tested, for example because a chart's old version cannot be read. They are
-    /// reported, but do not fail the test.
-    pub tolerated: Vec<Skipped>,
-    /// The skipped parts of the change that could not be tested in the old version either.
-    pub existing_gaps: Vec<Skipped>,
+    /// The parts of the change that the files alone show to be untestable.
+    pub gaps: Vec<Gap>,
     /// The targets whose old version cannot be deployed, by name.
     pub broken: BTreeMap<String, Breakage>,
     /// The Flux and Argo CD objects of both versions, by their [place](Target::place).
@@ -37,10 +36,12 @@ pub struct Base {
 pub struct Breakage {
     /// Whether the old version has a mistake. Otherwise only this test cannot read it, for example without a download.
     pub is_certain: bool,
-    /// The entry of [`Base::tolerated`] for the untested upgrade.
+    /// The entry of [`Base::gaps`] for the untested upgrade.
     pub skipped: Option<Skipped>,
     /// The name of the earlier commit that serves as the old version instead.
     pub ancestor: Option<String>,
+    /// The version that the ancestor replaces, if it can be read.
+    pub replaced: Option<Arc<Target>>,
 }
 
 /// Both versions of the Flux and Argo CD objects in one place.

@@ -4,7 +4,7 @@
 //! and gets remote ones through [`downloads`]. [`operators`] says which objects a custom object creates.
 //! It groups the objects into [`target`]s, the units that are tested together. It also finds each target's old version
 //! (the [`base`]) and its [`deploy_tool`], which determines the [`deploy_order`]. [`files`] records how each file was
-//! used, and [`stamps`] detects when the files have to be read again.
+//! used, [`gap`] says why a part of a change is not tested, and [`stamps`] detects when the files have to be read again.
 //!
 //! To apply a fix, a [`change`] edits an object, [`yaml`] makes that edit in the text of a file, and [`rewrite`]
 //! replaces the file.
@@ -21,6 +21,7 @@ pub mod deploy_tool;
 mod document;
 pub mod downloads;
 pub mod files;
+pub mod gap;
 pub mod inline_yaml;
 mod location;
 mod objection;

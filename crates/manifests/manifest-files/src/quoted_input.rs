@@ -1,4 +1,16 @@
-//! Removes quoted input from the error messages of Helm, kustomize and the YAML parser.
+//! Removes quoted input from the error messages of Helm, kustomize and the YAML parser, and credentials from URLs.
+
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+
+/// The start of a URL that Squall may download, its user and password, its path, and its query.
+#[expect(clippy::expect_used, reason = "the tests use the pattern")]
+static URL: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#"(\b(?:git|https?|oci)://)([^/\s"']*@)?([^?\s"']*)(\?[^\s"')]*)?"#).expect("the pattern is valid")
+});
+/// The parameters of a URL that kustomize interprets.
+const PUBLIC_PARAMETERS: [&str; 4] = ["ref", "submodules", "timeout", "version"];
 
 /// What is printed in place of a value.
 pub const REDACTED: &str = "***";
@@ -15,10 +27,25 @@ const QUOTATIONS: [[&str; 2]; 8] = [
     ["invalid map key: ", ""],
 ];
 
+/// Masks the user, the password and the parameters of each URL in a text. Any of them may be a token.
+#[must_use]
+pub fn without_url_credentials(text: &str) -> String {
+    let mask_parameter = |parameter: &str| match parameter.split_once('=') {
+        Some((name, _)) if !PUBLIC_PARAMETERS.contains(&name.trim_start_matches('?')) => format!("{name}={REDACTED}"),
+        Some(_) | None => parameter.to_owned(),
+    };
+    let mask = |url: &Captures<'_>| {
+        let user = url.get(2).map(|_| format!("{REDACTED}@")).unwrap_or_default();
+        let query = Vec::from_iter(url.get(4).into_iter().flat_map(|it| it.as_str().split('&')).map(mask_parameter));
+        format!("{}{user}{}{}", &url[1], &url[3], query.join("&"))
+    };
+    URL.replace_all(text, mask).into_owned()
+}
+
 /// Removes the quoted input from an error message. The input could not be parsed, so there is no way to tell whether
 /// the quotation contains a password.
 pub fn without_quoted_input(message: &str) -> String {
-    QUOTATIONS.iter().fold(message.to_owned(), |message, [opening, closing]| {
+    QUOTATIONS.iter().fold(without_url_credentials(message), |message, [opening, closing]| {
         let Some((before, rest)) = message.split_once(opening) else { return message };
         let Some((_, after)) = rest.rsplit_once(closing) else { return message };
         format!("{before}{opening}{REDACTED}{closing}{after}")

@@ -36,6 +36,8 @@ pub struct Target {
     /// The names of the owners that deploy the target, and of the targets that define those owners, outermost first. An
     /// *owner* is an object such as a Flux `Kustomization`.
     pub owners: Vec<String>,
+    /// Whether the repository has owners, but none of them deploys the target. It is tested only because it has changed.
+    pub is_undeployed: bool,
     /// How the documents were produced.
     pub kind: TargetKind,
     /// The namespace for objects that do not specify one.
@@ -62,6 +64,8 @@ pub struct Target {
     pub installed_charts: Vec<PathBuf>,
     /// The tool that deploys the documents.
     pub tool: DeployTool,
+    /// Whether the user or an owner names that tool. Otherwise it is assumed.
+    pub is_tool_stated: bool,
     /// The version to upgrade from or to.
     pub other_version: Option<OtherVersion>,
     /// The error that the chart raises in an upgrade, but not in an installation.

@@ -92,6 +92,23 @@ impl Model {
     /// Builds the model of a target.
     #[must_use]
     pub fn new(target: Target, context: &Context) -> Self {
+        Self::with_entries(target, context, 0)
+    }
+
+    /// Rebuilds the model so that requests enter each workload through a further Service. `choice` counts those Services from
+    /// one. Also returns the indexes of the workloads that have such a Service.
+    #[must_use]
+    pub fn through_other_services(&self, choice: usize, context: &Context) -> Option<(Self, BTreeSet<usize>)> {
+        self.workloads.iter().find(|workload| workload.entry.is_some() && workload.services.len() > choice)?;
+        let other = Self::with_entries(self.target.clone(), context, choice);
+        let service = |workload: &Workload| workload.entry.as_ref().map(|entry| entry.service);
+        let pairs = self.workloads.iter().zip(&other.workloads).map(|(own, other)| service(own).zip(service(other)));
+        let changed = pairs.zip(0..).filter(|(pair, _)| pair.is_some_and(|(own, other)| own != other));
+        let changed = changed.map(|(_, index)| index).collect();
+        Some((other, changed))
+    }
+
+    fn with_entries(target: Target, context: &Context, choice: usize) -> Self {
         let mut manifests = validation::classify(target, context.kubernetes_minor);
         custom_validation::check(&mut manifests);
         let specs = collection::collect(&mut manifests, &context.facts);
@@ -100,7 +117,7 @@ impl Model {
         let placed = placement::place(&mut manifests, &mut cluster, specs);
         let links = links::connect(&manifests, placed);
         let routes = route_references::routes(&manifests, &links);
-        let apps = apps::infer(&manifests, &links, &routes);
+        let apps = apps::infer(&manifests, &links, &routes, choice);
         let edges = edge_choice::choose(&manifests, &links.services, &apps, &routes, &context.edge);
         Self {
             workloads: analyze(&manifests, &links.services, context.kubernetes_minor, apps, edges),

@@ -2,12 +2,26 @@
 
 use std::collections::BTreeMap;
 
+use schemars::JsonSchema;
+use serde::Deserialize;
 use squall_api::pod_security::Standard;
 
 use super::availability::Availability;
 use super::cluster::shape::ClusterShape;
 use super::facts::Facts;
 use super::programs::ProgramPolicy;
+
+/// What a finding counts as if it rests on an assumption.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Assumptions {
+    /// It keeps its severity.
+    #[default]
+    Error,
+    /// It is advice if it rests on how an app is assumed to behave. Without an old version, it is also advice if it rests on
+    /// how the manifests are assumed to be deployed.
+    Advice,
+}
 
 /// What the user specifies about the apps and the cluster outside the manifests.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +38,8 @@ pub struct Context {
     pub availability: Vec<Availability>,
     /// The names of the rules whose advice counts as an error.
     pub enforced_rules: Vec<&'static str>,
+    /// What a finding counts as if it rests on an assumption.
+    pub assumptions: Assumptions,
     /// What the project file states about the edge (the ingress controller or load balancer) in front of every app.
     pub edge: squall_edge::Settings,
     /// The Pod Security levels of namespaces without a Pod Security label. The key is a namespace's name, or `*`.

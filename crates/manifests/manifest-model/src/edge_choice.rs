@@ -229,7 +229,10 @@ impl Finder<'_> {
                 && self.candidate(workload, reference.service, Some(reference)).is_some_and(|one| one.is_assumed);
             let Reference { document, service, port_index, .. } = *reference;
             let pointer = reference.backend.pointer.clone();
-            Some(RouteFault { document, pointer, service, port_index, kind, is_certain, may_be_nginx })
+            let repeats =
+                self.routes.backends(service).filter(|it| it.document == document && it.backend.pointer == pointer);
+            let requests = repeats.map(Reference::request).map(|(host, path)| host + &path).collect();
+            Some(RouteFault { document, pointer, service, port_index, requests, kind, is_certain, may_be_nginx })
         };
         // Skip repeats. A backend is listed once for each host name and each match condition in its rule.
         references.filter(|one| seen.insert((one.document, &one.backend.pointer))).filter_map(fault).collect()
@@ -287,6 +290,7 @@ impl Finder<'_> {
             pointer: pointer.unwrap_or_default(),
             service: entry.service,
             port_index: Some(entry.port_index),
+            requests: Vec::new(),
             kind: FaultKind::Timeout { timeout, needed },
             // If the timeout is only the controller's default, the fault is uncertain: the cluster may override it.
             is_certain: edge.settings.request_timeout.is_some(),

@@ -70,7 +70,7 @@ pub use cluster::shape::{
 };
 pub use cluster::test_nodes::node_name;
 pub use cluster::volumes::Disk;
-pub use context::Context;
+pub use context::{Assumptions, Context};
 pub use custom::{Custom, Dialect, Field};
 pub use edge::{BlockReason, Edge, PolicyBlock};
 pub use edge_choice::{AUTO_MODE_GATE_LABEL, GATE_LABEL};

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use squall_api::core::v1::PodTemplateSpec;
+use squall_manifest_files::operators;
 use squall_manifest_files::target::{Document, Location, Skipped, Target};
 use squall_network_policy::PodView;
 use squall_objects::ObjectId;
@@ -135,15 +136,23 @@ impl Manifests {
         }
     }
 
-    /// Whether a custom object names the Secret `id` as the one that it generates. An object of a known operator does not count,
-    /// because its Secrets are among the documents.
+    /// Whether a custom object in its namespace names the Secret `id` as the one that it generates. No kind of a known operator
+    /// counts, because the Secrets of that operator are among the documents.
     #[must_use]
     pub fn may_generate_secret(&self, id: &ObjectId) -> bool {
-        id.is("Secret")
-            && self.custom.iter().any(|index| {
-                matches!(&self.content(*index).details, Details::SecretGenerator(names) if names.contains(&id.name))
-                    && !self.target.has_products_of(&self.document(*index).id(&self.target.namespace))
-            })
+        let generates = |index: &usize| {
+            let document = self.document(*index);
+            let Details::SecretGenerator(names) = &self.content(*index).details else { return false };
+            // The first name is the object's own, which says nothing for a kind such as `SecretStore`.
+            let mut names = names.iter().skip(usize::from(!document.kind().ends_with("Secret")));
+            let is_near =
+                document.kind().starts_with("Cluster") || document.namespace_or(&self.target.namespace) == id.namespace;
+            names.any(|name| *name == id.name)
+                && is_near
+                && !operators::is_known_group(document.group())
+                && !self.target.has_products_of(&document.id(&self.target.namespace))
+        };
+        id.is("Secret") && self.custom.iter().any(generates)
     }
 
     /// Returns a Namespace, if the target defines it.

@@ -76,6 +76,8 @@ pub struct RouteFault {
     pub service: usize,
     /// The index of the Service port that the route evidently means.
     pub port_index: Option<usize>,
+    /// The host name and the path of each kind of request that meets the mistake.
+    pub requests: Vec<String>,
     /// The kind of mistake.
     pub kind: FaultKind,
     /// Whether requests fail for certain. If not, the outcome depends on the controller or on objects outside the

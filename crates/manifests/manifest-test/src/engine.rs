@@ -3,15 +3,20 @@
 //! `confirmation` later repeats some checks and tries some fixes with real containers.
 
 mod applications;
+mod assumptions;
 mod causes;
 mod confirmation;
 mod excuses;
 mod fixes;
 mod guesses;
+mod hidden_errors;
 mod measuring;
+mod other_services;
 mod outcome;
 mod precedents;
+mod single_pods;
 mod split;
+mod unaltered;
 
 use std::collections::BTreeSet;
 use std::time::Instant;
@@ -21,6 +26,7 @@ use squall_lab::runner::Backend;
 use squall_manifest_model::{Model, Role, Shutdown};
 
 pub use self::outcome::{Outcome, TargetOutcome};
+pub use self::single_pods::measure_single_pods;
 pub use self::split::select_shard;
 use crate::agreement::Agreement;
 use crate::application::{ApplicationResult, old_version};
@@ -28,9 +34,9 @@ use crate::check::Check;
 use crate::finding::Finding;
 use crate::history::History;
 use crate::observation::Behavior;
-use crate::options::Options;
+use crate::options::{Options, Selection};
 use crate::plan::{Batch, Setup, Variant};
-use crate::project::{Ignore, accept};
+use crate::project::accept;
 use crate::rule::Proof;
 use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};
@@ -49,9 +55,7 @@ pub fn test<'a>(
     Box::pin(async move {
         let start = Instant::now();
         if options.announces_errors {
-            for Finding { rule, location, message, .. } in
-                models.iter().flat_map(|one| certain_errors(one, &options.ignores))
-            {
+            for Finding { rule, location, message, .. } in models.iter().flat_map(|one| certain_errors(one, options)) {
                 progress(Progress::Found { rule, location: &location, message: &options.secrets.redacted(&message) });
             }
         }
@@ -94,6 +98,13 @@ async fn test_wave(
 ) -> Outcome {
     let mut outcome = Box::pin(examine(models, options, runner)).await;
     for target in &mut outcome.targets {
+        // The checks that were left out may explain an error, or show that it is old. A fix is verified against them too.
+        if !target.unaltered.is_empty() && target.findings.iter().any(Finding::fails) {
+            let options = Options { selection: Selection::All, ..options.clone() };
+            let mut again = Box::pin(examine(vec![std::mem::take(&mut target.model)], &options, runner)).await;
+            outcome.warnings.append(&mut again.warnings);
+            *target = again.targets.remove(0);
+        }
         if let Some(former) = &options.former {
             match excuses::excused(target, former, options, runner).await {
                 Ok(errors) => target.excused = errors,
@@ -138,14 +149,17 @@ async fn examine(mut models: Vec<Model>, options: &Options, runner: &mut Runner<
     for target in &mut outcome.targets {
         let warnings = mark_existing(target, options, runner).await;
         outcome.warnings.extend(warnings.iter().map(|warning| format!("while testing the old version: {warning}")));
+        hidden_errors::mark(target, options);
+        other_services::test(target, options, runner).await;
     }
     let first_run = runner.next_number();
     let results = join_all(outcome.targets.iter_mut().map(|target| test_application(target, options, runner))).await;
     outcome.warnings.extend(results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")));
     let failed = outcome.targets.iter().map(|target| &target.application).filter(|it| !it.failures.is_empty());
     runner.keep_only(first_run, &failed.filter_map(|it| it.run).collect());
-    for (base, target) in outcome.targets.iter_mut().filter_map(|target| Some((options.base.as_ref()?, target))) {
-        existing::mark_uncovered(&target.model, base, &mut target.findings);
+    for TargetOutcome { model, behaviors, findings, .. } in &mut outcome.targets {
+        options.base.iter().for_each(|base| existing::mark_uncovered(model, base, findings));
+        assumptions::apply(model, behaviors, options, findings);
     }
     outcome
 }
@@ -175,13 +189,14 @@ async fn test_application(target: &mut TargetOutcome, options: &Options, runner:
 
 /// Returns the errors that the manifests alone show. When a change is tested, the result is empty: only running the
 /// checks can tell which errors are new.
-fn certain_errors(model: &Model, ignores: &[Ignore]) -> Vec<Finding> {
+fn certain_errors(model: &Model, options: &Options) -> Vec<Finding> {
     if Transition::of(model).is_some_and(|transition| !transition.is_version_bump) {
         return Vec::new();
     }
     let behaviors = vec![Behavior::default(); model.workloads.len()];
     let mut findings = rules::find(model, &behaviors);
-    accept(ignores, model, &behaviors, &mut findings);
+    accept(&options.ignores, model, &behaviors, &mut findings);
+    assumptions::apply(model, &behaviors, options, &mut findings);
     findings.retain(|finding| finding.rule.proof == Proof::Manifests && finding.fails());
     findings
 }
@@ -263,12 +278,15 @@ async fn mark_existing(target: &mut TargetOutcome, options: &Options, runner: &m
 
 /// Runs the checks on the unmodified manifests.
 async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>) -> Outcome {
-    let whole = |model| subject(model, (0..model.workloads.len()).collect(), &options.checks, options);
-    let subjects: Vec<Subject<'_>> = models.iter().map(whole).collect();
+    let unaltered = Vec::from_iter(models.iter().map(|model| unaltered::checks(model, options)));
+    let subjects = Vec::from_iter(models.iter().zip(&unaltered).map(|(model, left_out)| Subject {
+        limits: left_out.iter().map(|check| (*check, 0)).collect(),
+        ..subject(model, (0..model.workloads.len()).collect(), &options.checks, options)
+    }));
     let (behaviors, mut warnings) = run_subjects(&subjects, Purpose::Report, runner).await;
     drop(subjects);
     let mut targets = Vec::new();
-    for (model, behaviors) in models.into_iter().zip(behaviors) {
+    for ((model, behaviors), unaltered) in models.into_iter().zip(behaviors).zip(unaltered) {
         for (workload, behavior) in model.workloads.iter().zip(&behaviors).filter(|(workload, _)| !workload.is_real()) {
             for check in [Check::Rollout, Check::Upgrade, Check::Rollback] {
                 let stall = behavior.observations.get(&check).and_then(|observation| observation.stall.as_ref());
@@ -278,7 +296,13 @@ async fn observe(models: Vec<Model>, options: &Options, runner: &mut Runner<'_>)
                 );
             }
         }
-        targets.push(TargetOutcome { backend: backend(&model, options), model, behaviors, ..TargetOutcome::default() });
+        targets.push(TargetOutcome {
+            backend: backend(&model, options),
+            model,
+            behaviors,
+            unaltered,
+            ..TargetOutcome::default()
+        });
     }
     Outcome { targets, warnings, ..Outcome::default() }
 }
@@ -341,7 +365,7 @@ mod tests {
             }
             let snapshot = fs::read_to_string(case.with_extension("expected")).unwrap();
             let model = Model::new(crate::fixtures::target(&text), &squall_manifest_model::Context::default());
-            for error in certain_errors(&model, &[]) {
+            for error in certain_errors(&model, &Options::default()) {
                 assert!(snapshot.contains(&format!("ERROR {}: ", error.rule.id())), "{case:?}: {}", error.message);
                 announced += 1;
             }

@@ -99,12 +99,21 @@ impl Observed<'_> {
     fn mark(&self, finding: &mut Finding, known: &[Finding]) {
         let transition = self.transition;
         let same = known.iter().filter(|old| old.has_same_cause(finding) && self.has_same_subject(old, finding));
+        let same = Vec::from_iter(same);
+        let mut subjects = finding.subjects.iter().filter(|_| !same.is_empty());
+        if let Some((name, location)) =
+            subjects.find(|(name, _)| same.iter().all(|old| !old.subjects.contains_key(*name)))
+        {
+            finding.details.push(format!("the old version has this problem too, but not for {name}"));
+            finding.location = location.clone();
+            return finding.set_standing(Standing::Worse);
+        }
         let is_rolled = || {
             transition
                 .pairs()
                 .any(|(index, old, new)| finding.workload == Some(index) && transition.replaces_pods(old, new))
         };
-        match (same.min_by_key(|old| old.severity), self.growth(finding)) {
+        match (same.into_iter().min_by_key(|old| old.severity), self.growth(finding)) {
             (None, _) => finding.set_standing(self.without_counterpart(finding, known)),
             (Some(_), Some(growth)) => {
                 finding.details.push(growth);

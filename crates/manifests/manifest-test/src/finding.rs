@@ -7,12 +7,12 @@ use serde::Serialize;
 use squall_application::Failure;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::target::Location;
-use squall_manifest_model::{Fact, Setting};
+use squall_manifest_model::{Fact, Model, Setting};
 use squall_referee::evidence::CauseKind;
 
 use crate::check::Check;
 use crate::observation::{ClientKind, Observation};
-use crate::rule::Rule;
+use crate::rule::{Harm, Property, Rule};
 
 /// A problem that a rule has found.
 #[derive(Debug, Clone)]
@@ -33,6 +33,9 @@ pub struct Finding {
     pub details: Vec<String>,
     /// A stable key that distinguishes this finding from others with the same rule and workload.
     pub cause: String,
+    /// What has the problem, if one finding stands for several things, such as the paths of a route. The old version has the
+    /// finding only if it has the problem for each of them.
+    pub subjects: BTreeMap<String, Location>,
     /// The checks that exposed the problem; empty if the manifests alone show it.
     pub checks: Vec<Check>,
     /// The problem's effect, such as failed requests, as measured by `checks`.
@@ -50,6 +53,8 @@ pub struct Finding {
     pub is_recurring: bool,
     /// Whether the harm ends by itself, although the rule normally reports lasting harm.
     pub is_temporary: bool,
+    /// The harm, if it is worse than what the rule normally reports.
+    pub harm: Option<Harm>,
     /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Users can still refer to these
     /// names in a baseline file and under `ignore` in `squall.yaml`.
     pub aliases: Vec<(Rule, String)>,
@@ -297,6 +302,7 @@ impl Finding {
             message,
             details: Vec::new(),
             cause: String::new(),
+            subjects: BTreeMap::new(),
             checks: Vec::new(),
             symptom: None,
             assumption: None,
@@ -305,6 +311,7 @@ impl Finding {
             is_fatal: false,
             is_recurring: false,
             is_temporary: false,
+            harm: None,
             aliases: Vec::new(),
             failure: None,
             remedy: Remedy::None,
@@ -329,6 +336,14 @@ impl Finding {
         let [own, others] = [self, other]
             .map(|it| it.cause.split(['[', ']']).filter(|part| *part == it.cause || part.parse::<usize>().is_err()));
         self.rule == other.rule && own.eq(others)
+    }
+
+    /// Whether the finding rests on something about the app that the user should confirm.
+    #[must_use]
+    pub fn is_conditional(&self, model: &Model) -> bool {
+        let has_unknown_shutdown = self.workload.is_some_and(|index| model.workloads[index].has_unknown_shutdown());
+        self.assumption.is_some()
+            || (self.basis.is_some() && self.rule.has(Property::NeedsUsers) && has_unknown_shutdown)
     }
 
     /// Whether the finding shows that its version does not work, whichever version came before.

@@ -1,5 +1,6 @@
 //! What a finding does to users: the kind of harm, when it happens, and how many requests fail.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use squall_manifest_model::Availability;
@@ -10,6 +11,12 @@ use crate::finding::{Finding, Symptom};
 use crate::observation::{Behavior, Cause, ClientKind, Observation};
 use crate::plan::edge_rate;
 use crate::rule::{Harm, Property};
+
+/// The accuracy of a predicted time is this, plus a quarter.
+const TOLERANCE: Duration = Duration::from_secs(2);
+
+/// The longest downtime in each kind of event that has any, by the `namespace/name` of the workload.
+pub type Downtimes = BTreeMap<String, BTreeMap<Occasion, Duration>>;
 
 /// The failed requests that one finding causes in one check. Other findings may cause further failures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,11 +41,22 @@ impl Loss {
     }
 }
 
+/// Returns the longest time that cannot be told apart from `time`.
+pub fn with_tolerance(time: Duration) -> Duration {
+    time + time / 4 + TOLERANCE
+}
+
+/// Returns the `maxDowntime`, in seconds, that accepts a measured downtime and no more.
+pub fn limit_for(time: Duration) -> u64 {
+    with_tolerance(time).as_secs().next_multiple_of(5)
+}
+
 /// Returns the harm of a finding. The harm comes from the rule's declaration, or else from the results of the checks.
 pub fn harm(finding: &Finding, behavior: Option<&Behavior>) -> Harm {
     let stays_down = observations(finding, behavior).any(|(check, observation)| observation.stays_down(check));
     let lasting = (stays_down || (finding.is_fatal && finding.workload.is_some())).then_some(Harm::LastingOutage);
-    let known = finding.rule.harm().filter(|_| !finding.is_temporary).into_iter().chain(lasting).min();
+    let known =
+        finding.rule.harm().filter(|_| !finding.is_temporary).into_iter().chain(lasting).chain(finding.harm).min();
     known.or_else(|| occasion(finding).map(Harm::Downtime)).unwrap_or(Harm::Other)
 }
 
@@ -135,7 +153,7 @@ fn counted(finding: &Finding) -> Option<Symptom> {
 }
 
 /// Of the events that expose a finding, returns the one that happens most often.
-fn occasion(finding: &Finding) -> Option<Occasion> {
+pub fn occasion(finding: &Finding) -> Option<Occasion> {
     finding.checks.iter().map(|check| check.occasion()).min()
 }
 

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
 use squall_manifest_files::base::{Base, Breakage};
@@ -96,7 +97,8 @@ impl History {
             };
             let breakage =
                 base.broken.entry(name.clone()).or_insert(Breakage { is_certain: true, ..Breakage::default() });
-            base.tolerated.retain(|skipped| breakage.skipped.as_ref() != Some(skipped));
+            base.gaps.retain(|gap| breakage.skipped.as_ref() != Some(&gap.skipped));
+            breakage.replaced = model.old_version().map(|old| Arc::new(old.target.clone()));
             breakage.ancestor = Some(ancestor.name);
             match ancestor.is_restored {
                 true => base.set_unchanged(&model.target),

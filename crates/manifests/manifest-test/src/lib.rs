@@ -14,7 +14,8 @@
 //!    wrong. `verification` repeats all checks with the fixes applied, and `comparison` compares the results with and
 //!    without the fixes. `upgrade` compares the old and the new version of the target, and `existing` their findings.
 //!    [`History`] supplies earlier versions if the old one is broken.
-//! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
+//! 5. [`Baseline`] marks the known findings. [`report`] accounts for each part of a change, lets `verdict` judge that
+//!    account, and writes the result in every format.
 //! 6. [`Edits`] expresses the verified fixes in the user's files.
 //!
 //! The checks of a whole application take the same steps, after those of its workloads. [`squall_application`] supplies
@@ -61,6 +62,7 @@ mod schedule;
 mod schemas;
 mod timeline;
 mod upgrade;
+mod verdict;
 mod verification;
 mod victims;
 
@@ -69,14 +71,16 @@ pub use baseline::Baseline;
 pub use cache::Cache;
 pub use check::{Check, Occasion};
 pub use edit::{Delivery, Edits};
-pub use engine::{Outcome, select_shard, test};
+pub use engine::{Outcome, measure_single_pods, select_shard, test};
+pub use harm::Downtimes;
 pub use history::History;
-pub use options::{FormerSettings, Options, Sharding};
-pub use redaction::SecretValues;
+pub use options::{FormerSettings, Options, Selection, Sharding};
+pub use redaction::{SecretSources, SecretValues};
 pub use rule::{Declaration, Harm, Proof, Property, Rule};
 pub use runner::{Progress, ReportedRuns};
 pub use squall_application::Neighbors;
 pub use upgrade::model_of;
+pub use verdict::ExistingGaps;
 
 /// The assumptions about every simulated app. The user can override them with facts in the project file, `squall.yaml`.
 pub const ASSUMPTIONS: [&str; 7] = [

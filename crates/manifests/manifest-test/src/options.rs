@@ -14,10 +14,12 @@ use crate::project::Ignore;
 use crate::redaction::SecretValues;
 
 /// The options of a test.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Options {
     /// The selected checks. Each runs only on the workloads that it applies to.
     pub checks: Vec<Check>,
+    /// Which of those checks the test of a change runs.
+    pub selection: Selection,
     /// Whether the test clusters are simulated or run as real processes. A target (such as a chart) whose pods run the
     /// user's real code always uses real processes.
     pub backend: Backend,
@@ -57,6 +59,16 @@ pub struct Options {
     pub former: Option<FormerSettings>,
 }
 
+/// Which of the selected checks run on a workload that a change affects.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Selection {
+    /// All that apply to it.
+    #[default]
+    All,
+    /// Those whose result the change can alter.
+    Altered,
+}
+
 /// The settings that a test would have without the change to the project file.
 #[derive(Debug, Clone)]
 pub struct FormerSettings {
@@ -70,9 +82,10 @@ pub struct FormerSettings {
 ///
 /// Each machine runs one *shard*. A final *merge* runs the whole test, but reuses the results of the shards. Its report
 /// is therefore the same as without shards.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub enum Sharding {
     /// The test is not split.
+    #[default]
     None,
     /// The test is a shard, and stores each result here.
     Shard(Cache),

@@ -21,7 +21,7 @@ use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_files::operators::Operator;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Command, HelmOptions, OldTree, Request};
-use squall_manifest_model::{Availability, ClusterShape, Facts, Model, replace_cluster_block};
+use squall_manifest_model::{Assumptions, Availability, ClusterShape, Facts, Model, replace_cluster_block};
 
 pub use self::acceptance::Ignore;
 pub(crate) use self::acceptance::accept;
@@ -31,6 +31,8 @@ use crate::rule::Rule;
 
 /// The name of the project file.
 pub const FILE_NAME: &str = PROJECT_FILE;
+/// The keys that only decide which findings fail a test.
+const SEVERITY_KEYS: [&str; 3] = ["assumptions", "enforce", "ignore"];
 const POD_SECURITY_PATTERN: &str = r"^(privileged|baseline|restricted)(:(latest|v1\.(0|[1-9][0-9]*)))?$";
 
 /// The contents of a project file.
@@ -91,6 +93,10 @@ pub struct Project {
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<Availability>>")]
     pub availability: Vec<Availability>,
+    /// What a finding counts as if it rests on an assumption.
+    #[serde(default, deserialize_with = "or_default")]
+    #[schemars(with = "Option<Assumptions>")]
+    pub assumptions: Assumptions,
     /// The rules whose advice counts as an error.
     #[serde(default, deserialize_with = "or_default")]
     #[schemars(with = "Option<Vec<Rule>>")]
@@ -217,7 +223,9 @@ impl Project {
         let keys =
             [self, old].into_iter().filter_map(|it| it.written.as_object()).flatten().map(|(key, _)| key.as_str());
         keys.filter(|key| {
-            !matches!(*key, "targets" | "exclude" | "enforce" | "ignore") && self.written[key] != old.written[key]
+            !matches!(*key, "targets" | "exclude")
+                && !SEVERITY_KEYS.contains(key)
+                && self.written[key] != old.written[key]
         })
         .collect()
     }
@@ -225,8 +233,7 @@ impl Project {
     /// Whether a setting that decides what is an error differs from `old`.
     #[must_use]
     pub fn judges_differently(&self, old: &Self) -> bool {
-        !self.changed_settings(old).is_empty()
-            || ["enforce", "ignore"].iter().any(|key| self.written[key] != old.written[key])
+        !self.changed_settings(old).is_empty() || SEVERITY_KEYS.iter().any(|key| self.written[key] != old.written[key])
     }
 
     /// Returns the project for rendering the old manifests. Also sets `is_new` on the `targets` entries that `old`

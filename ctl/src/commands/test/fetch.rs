@@ -3,7 +3,7 @@
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::{line, line_error};
 use squall_manifest_files::repository::Repository;
-use squall_manifest_files::sources::Request;
+use squall_manifest_files::sources::{NOT_ALLOWED, Request};
 use squall_manifest_test::project::Project;
 use squall_manifest_test::report::visible;
 
@@ -20,9 +20,15 @@ pub async fn run(
     (request.boundary.is_offline, request.boundary.allows_commands) = (true, false);
     let downloads = &request.boundary.downloads;
     downloads.start_fetching();
-    old_version::discover(args, &request, project, repository)
+    let versions = old_version::discover(args, &request, project, repository)
         .await
         .map_err(|error| usage_error(format!("{error:#}")))?;
+    for command in versions.found.skipped.iter().filter(|skipped| skipped.reason == NOT_ALLOWED) {
+        line_error(&visible(&format!(
+            "note: nothing is fetched for {}, which downloads what it needs itself",
+            command.what
+        )));
+    }
     let results = downloads.results();
     for (item, result) in &results {
         match result {

@@ -10,6 +10,7 @@ use squall_client::{Client, Error, Reason, ResourceRef};
 use squall_ctl_core::cli::Global;
 use squall_ctl_core::context::Context;
 use squall_ctl_core::failure::{EXIT_USAGE, Failure};
+use squall_manifest_files::gap::Cause;
 use squall_manifest_files::sources::running::{self, Collection, Listings};
 use squall_manifest_files::sources::{self, Discovery, Request, Role};
 use squall_manifest_files::target::{Location, Skipped};
@@ -58,7 +59,7 @@ async fn read(context: &Context, mut requests: Vec<Request>, shape: &mut Cluster
         location: Location { file: "cluster".to_owned(), line: 1 },
         reason,
     });
-    found.base.get_or_insert_default().tolerated.extend(skipped);
+    found.base.get_or_insert_default().gaps.extend(skipped.map(|skipped| Cause::NotRead.of(skipped)));
     Ok(found)
 }
 

@@ -20,6 +20,7 @@ mod read_cluster;
 mod real_images;
 mod replay;
 mod shards;
+mod sweep;
 mod watch;
 
 use std::io::IsTerminal;
@@ -37,15 +38,18 @@ use squall_ctl_core::output::{line, line_error};
 use squall_lab::runner::Backend;
 use squall_manifest_files::boundary::{Boundary, NamedPaths};
 use squall_manifest_files::files::FileUses;
+use squall_manifest_files::quoted_input::without_url_credentials;
 use squall_manifest_files::repository::Repository;
-use squall_manifest_files::sources::{self, HelmOptions, Request, SharedSettings};
-use squall_manifest_files::target::Skipped;
+use squall_manifest_files::sources::{self, Git, HelmOptions, Request, SharedSettings};
+use squall_manifest_files::target::{Document, Skipped};
 use squall_manifest_model::{ANY_NAMESPACE, Context, Model, ProgramPolicy};
 use squall_manifest_test::project::{self, Project};
 use squall_manifest_test::report::{FindingReport, Report, Verdict, visible};
 use squall_manifest_test::{
-    Cache, Check, Delivery, Edits, FormerSettings, History, Neighbors, Options, Progress, SecretValues,
+    Cache, Check, Delivery, Edits, ExistingGaps, FormerSettings, History, Neighbors, Options, Progress, SecretSources,
+    SecretValues, Selection,
 };
+pub use sweep::load_for_sweep;
 use watch::Inputs;
 
 use crate::cli::{FailOn, TestArgs, TestBackend};
@@ -96,7 +100,7 @@ async fn test(global: &Global, args: &TestArgs, working_directory: &Path, inputs
         return read_cluster::run(global, working_directory, &request.boundary).await;
     }
     if args.init {
-        return init::run(request, &Repository::containing(working_directory)).await;
+        return init::run(args, request, &Repository::containing(working_directory)).await;
     }
     if let Some(text) = args.explain.as_deref().and_then(explain::rule_text) {
         text.lines().for_each(line);
@@ -186,6 +190,7 @@ async fn run_test(
             });
             let options = Options {
                 checks,
+                selection: selection(args),
                 backend: backend(args.backend, &models)?,
                 seed: args.seed,
                 clusters: args.clusters.map(usize::from),
@@ -198,7 +203,10 @@ async fn run_test(
                 context,
                 neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
                 boundary: request.boundary.clone(),
-                secrets: SecretValues::of(&models, &assignments(args, project.requests(request, &repository))),
+                secrets: SecretValues::of(
+                    &models,
+                    &secret_sources(args, found.secrets, project.requests(request, &repository)).await,
+                ),
                 ignores: project.ignore,
                 base: found.base,
                 former: former.transpose()?,
@@ -209,13 +217,35 @@ async fn run_test(
     }
 }
 
-/// Returns the chart values and the variables that the flags and the project file set, as `NAME=VALUE`.
-fn assignments(args: &TestArgs, requests: Vec<Request>) -> Vec<String> {
+/// Returns what the flags and the project file may pass to the manifests, together with the Secrets that were found.
+async fn secret_sources(args: &TestArgs, secrets: Vec<Document>, requests: Vec<Request>) -> SecretSources {
     let of_request = |request: Request| {
         let variables = request.variables.into_iter().map(|(name, value)| format!("{name}={value}"));
         variables.map(|text| text.replace(',', "\\,")).chain(request.helm.set)
     };
-    requests.into_iter().flat_map(of_request).chain(args.change.from_set.clone()).collect()
+    let mut untracked_values = Vec::new();
+    for file in named_values_files(args).iter().filter(|file| file.is_file()) {
+        if !Git::tracks(file).await {
+            // Helm has already failed for a file that cannot be read.
+            untracked_values.extend(squall_client::files::text(file));
+        }
+    }
+    let flags = [args.set.as_slice(), &args.change.from_set].concat();
+    SecretSources { secrets, flags, untracked_values, settings: requests.into_iter().flat_map(of_request).collect() }
+}
+
+fn named_values_files(args: &TestArgs) -> Vec<PathBuf> {
+    let values = [args.values.as_slice(), &args.change.from_values].concat();
+    HelmOptions { values, ..HelmOptions::default() }.values_files()
+}
+
+/// A check runs regardless of the change if the user names it, or if any failed request counts.
+fn selection(args: &TestArgs) -> Selection {
+    if args.exhaustive || !args.only.is_empty() || args.fail_on == FailOn::Any {
+        Selection::All
+    } else {
+        Selection::Altered
+    }
 }
 
 /// Opens the cache of results. A test without it is only slower.
@@ -256,13 +286,11 @@ async fn run_checks(
     outputs: &Outputs<'_>,
     repository: &Repository,
 ) -> Result<(), Failure> {
-    let directory = RunDirectory::create().map_err(|error| {
-        Failure::error(format!("creating a directory for the runs: {error}; set TMPDIR to another one"))
-            .with_code(INCONCLUSIVE)
-    })?;
+    let directory = run_directory()?;
     let options = Options { directory: directory.path().to_owned(), ..options };
     if let Some(shard) = outputs.args.shard {
-        return shards::run(shard, models, options).await;
+        shards::run(shard, models, options).await;
+        return Ok(());
     }
     for program in models.iter().flat_map(|model| &model.programs) {
         line_error(&visible(&format!("real program: {program}; use --process-images off to simulate it")));
@@ -271,7 +299,9 @@ async fn run_checks(
         squall_manifest_test::test(models, &options, history.as_mut(), progress::start(outputs.args)).await;
     outcome.warnings.splice(0..0, shortfalls.warnings);
     outcome.untested.extend(shortfalls.untested);
-    outcome.allows_existing_gaps = outputs.args.change.allow_existing_gaps;
+    outcome.warnings.extend(options.boundary.downloads.temporary_failures());
+    outcome.existing_gaps =
+        if outputs.args.change.allow_existing_gaps { ExistingGaps::Allow } else { ExistingGaps::Block };
     outcome.files = files;
     outputs.apply_baseline(&mut outcome, repository).await?;
     let mut report = Report::new(&outcome, &skipped, repository);
@@ -291,6 +321,13 @@ async fn run_checks(
         0 => Ok(()),
         code => Err(Failure::silent().with_code(code)),
     }
+}
+
+fn run_directory() -> Result<RunDirectory, Failure> {
+    RunDirectory::create().map_err(|error| {
+        Failure::error(format!("creating a directory for the runs: {error}; set TMPDIR to another one"))
+            .with_code(INCONCLUSIVE)
+    })
 }
 
 fn is_selected(args: &TestArgs, check: Check) -> bool {
@@ -322,11 +359,9 @@ fn request(args: &TestArgs, working_directory: &Path) -> Request {
         }),
         ..Request::default()
     };
-    let values =
-        HelmOptions { values: [args.values.as_slice(), &args.change.from_values].concat(), ..HelmOptions::default() };
     let named = NamedPaths {
         manifests: [request.paths.as_slice(), &args.change.from].concat(),
-        files: [values.values_files(), args.crds.clone()].concat(),
+        files: [named_values_files(args), args.crds.clone()].concat(),
         allowed: args.allow_path.clone(),
     };
     let mut boundary = sources::boundary(working_directory, &named);
@@ -349,6 +384,7 @@ fn settings(args: &TestArgs, project: &Project, working_directory: &Path) -> Res
         cluster: project.cluster.clone(),
         edge: project.edge.clone(),
         availability: project.availability.clone(),
+        assumptions: project.assumptions,
         enforced_rules: project.enforce.iter().map(|rule| rule.id()).collect(),
         pod_security: match args.pod_security {
             Some(standard) => [(ANY_NAMESPACE.to_owned(), standard)].into(),
@@ -378,5 +414,6 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
 /// Returns an error about the flags or the input. Control characters are escaped, because the text may quote file names
 /// and manifests.
 fn usage_error(text: impl AsRef<str>) -> Failure {
-    Failure::error(text.as_ref().lines().map(visible).collect::<Vec<_>>().join("\n")).with_code(EXIT_USAGE)
+    Failure::error(without_url_credentials(text.as_ref()).lines().map(visible).collect::<Vec<_>>().join("\n"))
+        .with_code(EXIT_USAGE)
 }

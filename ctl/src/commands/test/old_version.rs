@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Context as _;
 use squall_ctl_core::output::line_error;
+use squall_manifest_files::gap::Cause;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Discovery, OldTree, OldVersion, Request, Role};
 use squall_manifest_files::target::{Location, Skipped};
@@ -77,13 +78,14 @@ pub async fn discover(
         let reason = format!("the change removes its entry from {FILE_NAME}");
         let skip =
             |entry| Skipped { what: format!("target {entry}"), location: location.clone(), reason: reason.clone() };
-        base.tolerated.extend(dropped.into_iter().map(skip));
+        base.gaps.extend(dropped.into_iter().map(skip).map(|skipped| Cause::NotRead.of(skipped)));
         let has_targets = !found.targets.is_empty() || !base.unchanged.is_empty();
-        base.tolerated.extend(project.changed_settings(&earlier).iter().filter(|_| has_targets).map(|key| Skipped {
+        let settings = project.changed_settings(&earlier).into_iter().filter(|_| has_targets).map(|key| Skipped {
             what: format!("the change to `{key}`"),
             location: location.clone(),
             reason: "both versions get the new setting; to see its effect, test without an old version".to_owned(),
-        }));
+        });
+        base.gaps.extend(settings.map(|skipped| Cause::NoCheck.of(skipped)));
     }
     let history = History::of(&found, current, flags, repository).filter(|_| !is_one_installation(args));
     Ok(Versions { found, history, former_project: current.judges_differently(&earlier).then_some(earlier) })

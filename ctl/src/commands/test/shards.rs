@@ -8,7 +8,7 @@ use squall_manifest_model::Model;
 use squall_manifest_test::report::visible;
 use squall_manifest_test::{Cache, Options, Sharding, select_shard};
 
-use super::{INCONCLUSIVE, progress, usage_error};
+use super::{progress, usage_error};
 use crate::cli::{TestArgs, TestBackend};
 
 /// Opens the directory that `--results` or `--merge` names.
@@ -29,8 +29,8 @@ pub fn open(args: &TestArgs, boundary: &Boundary) -> Result<Sharding, Failure> {
     })
 }
 
-/// Makes the runs of one shard. It has no verdict, so it fails only if a run does.
-pub async fn run(shard: Shard, models: Vec<Model>, options: Options) -> Result<(), Failure> {
+/// Makes the runs of one shard. It never fails, because CI would then skip the merge, which repeats any run that went wrong.
+pub async fn run(shard: Shard, models: Vec<Model>, options: Options) {
     let all = models.len();
     let models = select_shard(models, shard.number % shard.total, shard.total);
     // The merge may write an HTML report.
@@ -39,5 +39,4 @@ pub async fn run(shard: Shard, models: Vec<Model>, options: Options) -> Result<(
     outcome.warnings.iter().for_each(|warning| line_error(&visible(&format!("warning: {warning}"))));
     let (Shard { number, total }, own) = (shard, outcome.targets.len());
     line(&format!("shard {number}/{total} has simulated {own} of {all} targets; --merge gives the verdict"));
-    if outcome.warnings.is_empty() { Ok(()) } else { Err(Failure::silent().with_code(INCONCLUSIVE)) }
 }

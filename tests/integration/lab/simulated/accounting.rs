@@ -94,7 +94,7 @@ fn tested_path_that_the_change_moves_is_compared_with_its_old_place() {
         ("git mv plain k8s", "k8s", "no workload is affected"),
         ("git mv plain/shop.yaml app.yaml", "app.yaml", "no workload is affected"),
         ("mkdir k8s; git mv plain base overlays k8s", "k8s", "no workload is affected"),
-        ("git mv overlays clusters", "clusters/prod", "no check applies to the changes"),
+        ("git mv overlays clusters", "clusters/prod", "no new errors, but"),
         ("git mv plain k8s; sed -i 's/app: shop/app: b/' k8s/shop.yaml", "k8s", "immutable-field"),
         // A file that moves into an existing path is deployed for the first time.
         ("git mv plain/shop.yaml settings", "settings", "1 workload tested"),

@@ -90,6 +90,11 @@ fn remote_sources_are_fetched() {
 }
 
 #[test]
+fn green_means_tested() {
+    run_cases("coverage.sh");
+}
+
+#[test]
 fn change_answers_only_for_what_it_makes_worse() {
     run_cases("verdicts.sh");
 }

@@ -11,6 +11,7 @@ mod connections;
 mod containers;
 mod edges;
 mod edits;
+mod excuses;
 mod exhaustive;
 mod gitops;
 mod lean;

@@ -76,7 +76,8 @@ impl Container {
             }
             (Some(Some(old)), Some(format @ Fact { value: new, .. })) if old != *new => {
                 let text = format!("has version {new}, and cannot read the data that version {old} wrote to {path}");
-                let obstacle = Obstacle::new("format", text, "Convert the data first, or keep the major version.");
+                let obstacle =
+                    Obstacle::new(Failure::DATA_FORMAT, text, "Convert the data first, or keep the major version.");
                 return Err(Obstacle { premise: Premise::presumed().and(format), ..obstacle });
             }
             _ => {}

@@ -1,7 +1,7 @@
 //! The downloaded files in the user's cache directory.
 //!
 //! In format 1, an entry is the file `charts/1-HASH.tgz`, with the SHA-256 of its key. Entries from before the format had a
-//! number lack the prefix.
+//! number lack the prefix. The record of a failed fetch is an entry with a key of its own.
 
 use std::cmp::Reverse;
 use std::fs::{self, File, FileTimes};

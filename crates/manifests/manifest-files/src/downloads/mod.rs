@@ -4,6 +4,7 @@
 //! pull request, the fetch may be restricted to the *sources* (repositories) that the base revision names.
 
 mod cache;
+mod failure;
 mod session;
 
 pub use session::{Download, Downloads, Item, MAX_DOWNLOAD_BYTES};

@@ -8,9 +8,11 @@ use anyhow::{Context, anyhow, bail, ensure};
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;
-use tokio::time::{Instant, timeout_at};
+use tokio::time::{Instant, sleep, timeout_at};
 
 use super::cache;
+use super::failure::Failure;
+use crate::quoted_input::without_url_credentials;
 
 /// Why a download fails in an offline test.
 pub const NOT_CACHED: &str = "--offline is set, and it is not in the cache; run with --fetch first";
@@ -20,6 +22,8 @@ pub const MAX_DOWNLOAD_BYTES: u64 = 256 << 20;
 const TIMEOUT: Duration = Duration::from_secs(60);
 /// The timeout for all downloads, from the start of the first.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(600);
+/// The pauses before a download that has failed temporarily is tried again.
+const PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(3)];
 /// How long the cache answers for a version that can move, such as the range `1.x` or a branch.
 const UNPINNED_LIFETIME: Duration = Duration::from_secs(3600);
 
@@ -47,6 +51,7 @@ pub struct Downloads {
     mode: Mutex<Mode>,
     known_sources: Mutex<BTreeSet<String>>,
     results: Mutex<BTreeMap<Item, Arc<OnceCell<Download>>>>,
+    temporary_failures: Mutex<BTreeSet<String>>,
     started: OnceLock<Instant>,
 }
 
@@ -77,6 +82,12 @@ impl Downloads {
         self.results.lock().iter().filter_map(|(item, cell)| Some((item.clone(), cell.get()?.clone()))).collect()
     }
 
+    /// Describes each item that is missing only because its server failed for the moment, in this run or in the last fetch.
+    #[must_use]
+    pub fn temporary_failures(&self) -> Vec<String> {
+        self.temporary_failures.lock().iter().cloned().collect()
+    }
+
     /// Records that the files name a source. This has no effect once the fetch is restricted.
     pub(crate) fn learn(&self, source: &str) {
         if *self.mode.lock() == Mode::Fetching {
@@ -85,51 +96,91 @@ impl Downloads {
     }
 
     /// Returns an item from the cache, or else runs `download`. Content that `check` rejects is never used or stored.
-    pub(crate) async fn get(
+    pub(crate) async fn get<'a>(
         &self,
         item: Item,
         is_offline: bool,
-        download: BoxFuture<'_, anyhow::Result<Vec<u8>>>,
+        download: &(dyn Fn() -> BoxFuture<'a, anyhow::Result<Vec<u8>>> + Sync),
         check: fn(&[u8]) -> anyhow::Result<()>,
     ) -> Download {
         self.learn(&item.source);
         let is_fetch = *self.mode.lock() != Mode::Testing;
         let load = async {
-            let permission = self.permit(&item.source, is_offline);
+            let permission = self.permit(&item, is_offline);
             let max_age = if item.is_pinned || permission.is_err() { Duration::MAX } else { UNPINNED_LIFETIME };
             if let Some(bytes) =
                 cache::read(&item.key, item.unversioned_key.as_deref(), max_age).filter(|bytes| check(bytes).is_ok())
             {
                 return Ok(bytes.into());
             }
-            permission?;
-            let deadline = (*self.started.get_or_init(Instant::now) + TOTAL_TIMEOUT).min(Instant::now() + TIMEOUT);
-            let bytes = timeout_at(deadline, download).await.map_err(|_| anyhow!("the download timed out"))??;
-            check(&bytes)?;
+            if let Err(refusal) = permission {
+                return Err(Failure::recorded(&item.key).filter(|_| !is_fetch).unwrap_or(Failure::lasting(&refusal)));
+            }
+            let downloaded = self.with_retries(download).await;
+            let checked =
+                downloaded.and_then(|bytes| check(&bytes).map(|()| bytes).map_err(|it| Failure::lasting(&it)));
+            let stored = match &checked {
+                Ok(bytes) => cache::store(&item.key, bytes),
+                Err(failure) if is_fetch => failure.record(&item.key),
+                Err(_) => Ok(()),
+            };
             // For a test, the cache only saves time, so a home directory that is read-only is no error.
-            match cache::store(&item.key, &bytes).context("writing to the cache") {
-                Err(error) if is_fetch => Err(error),
-                Ok(()) | Err(_) => Ok(bytes.into()),
+            match stored.context("writing to the cache") {
+                Err(error) if is_fetch => Err(Failure::lasting(&error)),
+                Ok(()) | Err(_) => checked.map(Arc::from),
             }
         };
+        let describe = |failure: Failure| {
+            let text = without_url_credentials(&format!("{} cannot be downloaded: {}", item.title, failure.reason));
+            self.temporary_failures.lock().extend(failure.is_temporary.then(|| format!("{text}; try again later")));
+            text
+        };
         let cell = Arc::clone(self.results.lock().entry(item.clone()).or_default());
-        let describe = |error| format!("{} cannot be downloaded: {error:#}", item.title);
         cell.get_or_init(|| async { load.await.map_err(describe) }).await.clone()
     }
 
-    fn permit(&self, source: &str, is_offline: bool) -> anyhow::Result<()> {
+    async fn with_retries<'a>(
+        &self,
+        download: &(dyn Fn() -> BoxFuture<'a, anyhow::Result<Vec<u8>>> + Sync),
+    ) -> Result<Vec<u8>, Failure> {
+        let end = *self.started.get_or_init(Instant::now) + TOTAL_TIMEOUT;
+        let mut pauses = PAUSES.into_iter();
+        loop {
+            let attempt = timeout_at(end.min(Instant::now() + TIMEOUT), download()).await;
+            let result =
+                attempt.unwrap_or_else(|_| Err(anyhow!("the download timed out"))).map_err(|it| Failure::of(&it));
+            match (result, pauses.next()) {
+                (Err(failure), Some(pause)) if failure.is_temporary && Instant::now() + pause < end => {
+                    sleep(pause).await;
+                }
+                (result, _) => return result,
+            }
+        }
+    }
+
+    fn permit(&self, Item { source, key, .. }: &Item, is_offline: bool) -> anyhow::Result<()> {
         match &*self.mode.lock() {
             Mode::Testing if is_offline => {
                 bail!(NOT_CACHED)
             }
             Mode::Testing | Mode::Fetching => {}
-            Mode::Restricted(allowed) => ensure!(
-                self.known_sources.lock().contains(source) || allowed.iter().any(|url| is_below(source, url)),
-                "the old version does not name its source; if you trust {source}, pass it to --allow-source"
-            ),
+            Mode::Restricted(allowed) => {
+                ensure!(!may_leave_source(key), "its address has `..`, so it may lead anywhere");
+                ensure!(
+                    self.known_sources.lock().contains(source) || allowed.iter().any(|url| is_below(source, url)),
+                    "the old version does not name its source; if you trust {source}, pass it to --allow-source"
+                );
+            }
         }
         Ok(())
     }
+}
+
+/// Whether a client or a server may take a part of an address for the parent directory.
+fn may_leave_source(address: &str) -> bool {
+    let decoded =
+        address.to_lowercase().replace("%25", "%").replace("%2e", ".").replace("%2f", "/").replace("%5c", "/");
+    decoded.split(['/', '\\', ';', '?', '#', '"', ' ']).any(|segment| segment == "..")
 }
 
 fn is_below(source: &str, url: &str) -> bool {
@@ -140,6 +191,11 @@ fn is_below(source: &str, url: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn item(source: &str, path: &str) -> Item {
+        let (source, key) = (source.to_owned(), format!("{source}{path}"));
+        Item { title: String::new(), source, key, unversioned_key: None, is_pinned: true }
+    }
 
     #[test]
     fn restricted_fetch_contacts_only_named_sources() {
@@ -159,7 +215,10 @@ mod tests {
             ("https://flag.test:81", false),
             ("oci://flag.test/team/../other", false),
         ] {
-            assert_eq!(downloads.permit(source, true).is_ok(), is_permitted, "{source}");
+            assert_eq!(downloads.permit(&item(source, ""), true).is_ok(), is_permitted, "{source}");
+        }
+        for path in ["/v1/../../other", "/v1/%2E%2e/other", "/v1/..%2fother", "/v1/..\\other", "/v1/..;/other"] {
+            assert!(downloads.permit(&item("https://old.test/charts", path), true).is_err(), "{path}");
         }
     }
 }

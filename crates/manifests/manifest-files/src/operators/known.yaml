@@ -1,19 +1,26 @@
 # What common operators create. The format is that of `operators` in squall.yaml.
 
-# external-secrets/external-secrets, apis/externalsecrets/v1/externalsecret_types.go
+# external-secrets/external-secrets, apis/externalsecrets/v1/externalsecret_types.go and
+# pkg/controllers/externalsecret/externalsecret_controller_template.go
 - group: external-secrets.io
   kind: ExternalSecret
   creates:
   - kind: Secret
     name: &target ['{/spec/target/name}', '{/metadata/name}']
-    if: [/spec/dataFrom, /spec/target/template/templateFrom, /spec/target/creationPolicy=Merge, /spec/target/creationPolicy=CreateOrMerge]
-    unless: &none [/spec/target/creationPolicy=None, /spec/target/manifest]
+    keys: ['{/spec/target/template/data}']
+    if: [/spec/target/template/data]
+    unless:
+    - /spec/target/template/mergePolicy=Merge
+    - /spec/target/template/templateFrom
+    - /spec/target/creationPolicy=Merge
+    - /spec/target/creationPolicy=CreateOrMerge
+    - /spec/target/creationPolicy=None
+    - /spec/target/manifest
     keptIf: &kept [/spec/target/creationPolicy=Orphan, /spec/target/creationPolicy=Merge, /spec/target/creationPolicy=CreateOrMerge]
   - kind: Secret
     name: *target
-    keys: ['{/spec/target/template/data}']
-    if: [/spec/target/template/data]
-    unless: [/spec/target/template/mergePolicy=Merge, /spec/target/creationPolicy=None, /spec/target/manifest]
+    if: [/spec/dataFrom, /spec/target/template/templateFrom, /spec/target/creationPolicy=Merge, /spec/target/creationPolicy=CreateOrMerge]
+    unless: &none [/spec/target/creationPolicy=None, /spec/target/manifest]
     keptIf: *kept
   - kind: Secret
     name: *target
@@ -26,8 +33,17 @@
   kind: ClusterExternalSecret
   creates:
   - kind: Secret
-    name: ['{/spec/externalSecretSpec/target/name}', '{/spec/externalSecretName}', '{/metadata/name}']
+    name: &clusterTarget ['{/spec/externalSecretSpec/target/name}', '{/spec/externalSecretName}', '{/metadata/name}']
+    keys: ['{/spec/externalSecretSpec/target/template/data}']
+    if: [/spec/externalSecretSpec/target/template/data]
+    unless:
+    - /spec/externalSecretSpec/target/template/mergePolicy=Merge
+    - /spec/externalSecretSpec/target/template/templateFrom
+    - /spec/externalSecretSpec/target/creationPolicy=Merge
+    - /spec/externalSecretSpec/target/creationPolicy=CreateOrMerge
     inAllNamespaces: true
+    selectedBy: &selectors [/spec/namespaces, /spec/namespaceSelector, /spec/namespaceSelectors]
+  - {kind: Secret, name: *clusterTarget, inAllNamespaces: true, selectedBy: *selectors}
 
 # bitnami-labs/sealed-secrets, README.md
 - group: bitnami.com

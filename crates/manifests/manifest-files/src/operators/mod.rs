@@ -7,6 +7,6 @@ mod products;
 mod sealing;
 mod table;
 
-pub(crate) use products::{add_products, keeps_data};
+pub(crate) use products::{Namespaces, add_products, keeps_data};
 pub(crate) use sealing::unreadable_seals;
-pub use table::Operator;
+pub use table::{Operator, is_known_group};

@@ -57,6 +57,9 @@ pub(super) struct Product {
     /// Whether the object is created in every namespace, instead of that of the custom object.
     #[serde(default)]
     pub in_all_namespaces: bool,
+    /// The pointers to the fields that narrow `inAllNamespaces`. Each holds a name, a label selector or a list of those.
+    #[serde(default)]
+    pub selected_by: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
@@ -66,6 +69,12 @@ pub(super) enum ProductKind {
     PersistentVolumeClaim,
     Secret,
     Service,
+}
+
+/// Returns whether Squall knows the operator of an API group.
+#[must_use]
+pub fn is_known_group(group: &str) -> bool {
+    KNOWN.iter().any(|operator| operator.group == group)
 }
 
 /// Returns the entries that apply to a custom object. An operator in `added` replaces a known one for the same kind.

@@ -264,6 +264,7 @@ impl Adoptee {
             target,
             parent: self.parent.clone(),
             owner: self.object.id(""),
+            spec: self.object.json["spec"].clone(),
             directory,
         });
         version.owners.lineages.insert(name.clone(), self.lineage.clone());

@@ -9,12 +9,16 @@ use anyhow::{Context, ensure};
 use flate2::read::MultiGzDecoder;
 use ignore::gitignore::Gitignore;
 
-use crate::boundary::{Boundary, Outside};
+use crate::boundary::{self, Boundary, Outside};
 
 /// The maximum size of all files, including unpacked archives.
 const MAX_BYTES: u64 = 100 << 20;
 /// The maximum number of files and directories. This limit also stops a loop of symbolic links.
 const MAX_ENTRIES: usize = 20_000;
+/// The number of links in an archive that may lead from one to the next.
+const MAX_LINK_CHAIN: usize = 3;
+/// Stands for the root of an archive while its links are resolved.
+const LINK_ROOT: &str = "/archive";
 
 /// The files of a directory or an archive.
 #[derive(Debug, Default, Clone)]
@@ -24,6 +28,8 @@ pub struct Contents {
     pub files: BTreeMap<PathBuf, Vec<u8>>,
     /// The relative paths of the symbolic links that lead to a forbidden path. These links were not followed.
     pub refused: Vec<PathBuf>,
+    /// Where each symbolic link of an archive points to. Helm takes such a link for an empty file.
+    links: BTreeMap<PathBuf, PathBuf>,
     bytes: u64,
     entries: usize,
 }
@@ -90,6 +96,26 @@ impl Contents {
         Ok(contents)
     }
 
+    /// Unpacks the archive of a git repository. Each symbolic link is replaced by a copy of what it points to, as far as that is
+    /// in the archive.
+    pub fn of_repository(bytes: &[u8]) -> anyhow::Result<Self> {
+        let mut contents = Self::of_archive(bytes)?;
+        let links = std::mem::take(&mut contents.links);
+        contents.files.retain(|path, _| !links.contains_key(path));
+        for (link, destination) in (0..MAX_LINK_CHAIN).flat_map(|_| &links) {
+            // A link to one of its own directories would contain itself.
+            let below = contents.files.range(destination.clone()..).filter(|_| !link.starts_with(destination));
+            let copies = below.map_while(|(path, bytes)| {
+                Some((PathBuf::from_iter(link.iter().chain(path.strip_prefix(destination).ok()?)), bytes))
+            });
+            let missing = copies.filter(|(path, _)| !contents.files.contains_key(path));
+            for (path, bytes) in Vec::from_iter(missing.map(|(path, bytes)| (path, bytes.clone()))) {
+                contents.insert(path, &bytes)?;
+            }
+        }
+        Ok(contents)
+    }
+
     /// Adds a file, within the limits.
     pub fn insert(&mut self, path: PathBuf, bytes: &[u8]) -> anyhow::Result<()> {
         self.count_entry()?;
@@ -137,6 +163,11 @@ impl Contents {
             ensure!(is_inside, "the path {path:?} leaves the archive");
             if !entry.header().entry_type().is_dir() && !path.as_os_str().is_empty() {
                 let path = directory.join(path);
+                if let Some(destination) = entry.link_name()? {
+                    let destination =
+                        boundary::clean(&Path::new(LINK_ROOT).join(path.with_file_name("")).join(destination));
+                    self.links.extend(destination.strip_prefix(LINK_ROOT).map(|it| (path.clone(), it.to_owned())));
+                }
                 let earlier = self.files.remove(&path);
                 self.add(path.clone(), entry)?;
                 let is_same = |earlier| self.files.get(&path) == Some(&earlier);

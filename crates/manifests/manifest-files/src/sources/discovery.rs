@@ -11,7 +11,7 @@ use super::rounds::Rounds;
 use super::undeployed;
 use super::version::{Record, Version};
 use super::workspace::Workspace;
-use super::{kustomize, paths, surroundings};
+use super::{kustomize, paths, prerequisites, surroundings};
 use crate::boundary::{Boundary, NamedPaths};
 use crate::files::FileUse;
 
@@ -65,17 +65,13 @@ pub async fn discover(requests: &[Request], role: Role) -> anyhow::Result<Discov
         record.definitions.iter().for_each(|file| version.files.record(file, FileUse::read_by(name)));
     }
     version.record_targets();
+    prerequisites::check(&mut version, None);
     let mut targets = std::mem::take(&mut version.targets);
     version.skipped.extend(surroundings::overlaps(&targets));
     surroundings::share(&mut targets, &version.settings.operators, &surroundings::definitions(requests).await?);
     for target in &mut targets {
-        target.objections.extend(
-            version
-                .undeployed
-                .iter()
-                .flat_map(|it| surroundings::unlisted_files(target, &it.documents))
-                .collect::<Vec<_>>(),
-        );
+        let unlisted = Vec::from_iter(version.undeployed.iter().flat_map(|it| it.unlisted.needed_by(target, None)));
+        target.objections.extend(unlisted);
         target.objections.iter_mut().for_each(|objection| objection.is_error = false);
         version.skipped.extend(target.unknown.iter().map(|part| part.skipped.clone()));
     }
@@ -151,7 +147,7 @@ async fn read(
         version.scan(&mut |_| Ok(()))?;
         let due = rounds.advance(&mut version, &str::to_owned).await?;
         if due.is_none() && version.undeployed.is_none() {
-            undeployed::set_aside(&mut [&mut version]);
+            undeployed::set_aside(&mut version, None);
         }
         let Some(due) = due.or_else(|| Some(version.select(is_needed)).filter(|names| !names.is_empty())) else {
             break;

@@ -86,6 +86,13 @@ impl Fingerprint {
         self.texts.iter().any(|text| pattern.is_match(text))
     }
 
+    /// Returns whether the input may give an object this name.
+    pub fn names(&self, name: &str) -> bool {
+        let pattern = format!(r#"name"?: *(&\S+ +)?["']?{}(?-u:[^0-9A-Za-z.-]|$)"#, regex::escape(name));
+        // An entry of a list, as in `dependsOn`, only refers to an object.
+        Regex::new(&format!(r#"(?m)(^ *|metadata"?: *\{{ *)"?{pattern}"#)).ok().is_none_or(|it| self.mentions(&it))
+    }
+
     /// Returns the fingerprint of an `ApplicationSet` that has read `files`, with its result.
     pub fn of_expansion(set: &Document, files: &[PathBuf], result: Option<&Target>, boundary: &Boundary) -> Self {
         let mut print = Self::default();

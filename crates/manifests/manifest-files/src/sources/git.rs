@@ -117,6 +117,18 @@ impl Git {
         }
     }
 
+    /// Returns whether a repository tracks a file. If git cannot tell, it does not.
+    pub async fn tracks(file: &Path) -> bool {
+        let Ok(git) = Self::containing(file) else { return false };
+        let Some(path) = git.relative(file) else { return false };
+        git.command()
+            .args(["--literal-pathspecs", "ls-files", "--error-unmatch", "--"])
+            .arg(path)
+            .output()
+            .await
+            .is_ok()
+    }
+
     fn relative(&self, path: &Path) -> Option<PathBuf> {
         Some(Path::new(".").join(boundary::resolve(path).strip_prefix(boundary::resolve(&self.root)).ok()?))
     }

@@ -7,6 +7,9 @@ use regex::bytes::Regex;
 use super::fingerprint::Fingerprint;
 
 static SYNC: LazyLock<Regex> = LazyLock::new(|| pattern(r"repoURL|kustomize\.toolkit\.fluxcd\.io/v"));
+static PODS: LazyLock<Regex> = LazyLock::new(|| pattern("containers|dependencies:"));
+static PROJECT: LazyLock<Regex> = LazyLock::new(|| pattern("AppProject"));
+static DEPENDENCY: LazyLock<Regex> = LazyLock::new(|| pattern("dependsOn"));
 static RELEASE: LazyLock<Regex> = LazyLock::new(|| pattern(r"helm\.toolkit\.fluxcd\.io/v"));
 static GIT_SOURCE: LazyLock<Regex> = LazyLock::new(|| pattern("GitRepository"));
 static CHART_SOURCE: LazyLock<Regex> = LazyLock::new(|| pattern("HelmRepository|OCIRepository"));
@@ -33,6 +36,16 @@ impl Fingerprint {
         self.mentions(&RELEASE)
     }
 
+    /// Whether the job may define a `HelmRelease` that waits for another.
+    pub fn may_define_dependents(&self) -> bool {
+        self.may_define_releases() && self.mentions(&DEPENDENCY)
+    }
+
+    /// Whether the job may define a workload, itself or in a subchart.
+    pub fn may_define_pods(&self) -> bool {
+        self.mentions(&PODS)
+    }
+
     /// Whether the job may define a source of Flux, or use one.
     pub fn may_name_sources(&self) -> bool {
         self.mentions(&CHART_SOURCE) || self.mentions(&GIT_SOURCE)
@@ -42,6 +55,7 @@ impl Fingerprint {
     pub fn may_deploy_files(&self) -> bool {
         self.may_define_syncs()
             || self.mentions(&GIT_SOURCE)
+            || self.mentions(&PROJECT)
             || (self.may_define_releases() && !self.mentions(&CHART_SOURCE))
     }
 }

@@ -4,7 +4,8 @@
 //! The `walk` module lists charts, kustomizations and other files. `helm` renders the charts, `kustomize` builds the
 //! kustomizations, `generator` runs helmfile and commands, and `plain` reads and groups the other files. `gitops` reads
 //! the objects of Flux and Argo CD, from which `rounds` and `adoption` build the tree of `owners`. `undeployed` drops what
-//! is outside that tree. `surroundings` shares objects, such as a NetworkPolicy, between the targets of an environment.
+//! is outside that tree, and `prerequisites` finds the owners that cannot sync.
+//! `surroundings` shares objects, such as a NetworkPolicy, between the targets of an environment.
 //! `old` finds the version that a change replaces, and `running` takes it from a cluster. All external programs are
 //! started through `tool`. Nothing here validates an object or changes a user's file.
 
@@ -18,6 +19,7 @@ mod job;
 mod markers;
 mod old;
 mod owners;
+mod prerequisites;
 mod rounds;
 pub mod running;
 mod surroundings;
@@ -55,6 +57,7 @@ mod workspace;
 pub(crate) mod tests;
 
 pub use discovery::{Deployed, Environments, boundary, discover, environments, learn_sources};
+pub use generator::NOT_ALLOWED;
 pub use git::Git;
 pub use helm::{ChartParts, check_values_source};
 pub use kustomize::OverlayFiles;

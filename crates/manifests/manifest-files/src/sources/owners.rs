@@ -7,6 +7,7 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use serde_json::Value;
 use squall_objects::ObjectId;
 
 use crate::target::Document;
@@ -40,6 +41,8 @@ pub struct Origin {
     /// The name of the target that contains the object.
     pub parent: String,
     pub owner: ObjectId,
+    /// The `spec` of the object.
+    pub spec: Value,
     /// The directory or the chart that the object deploys, if that is in the repository.
     pub directory: Option<PathBuf>,
 }
@@ -80,6 +83,24 @@ impl Owners {
     /// Returns the names of the targets whose root is selected.
     pub fn below(&self, is_selected: impl Fn(&Root) -> bool) -> HashSet<String> {
         self.lineages.iter().filter(|(_, it)| is_selected(&it.root)).map(|(name, _)| name.clone()).collect()
+    }
+
+    /// Returns the roots that cannot be in the cluster that they are named after, each with that name. Another root there defines
+    /// a different `Application` with the same name and namespace.
+    pub fn rival_roots(&self) -> HashSet<(Arc<Root>, String)> {
+        let mut definitions: HashMap<_, Vec<(&Arc<Root>, &Value)>> = HashMap::new();
+        for origin in self.origins.iter().filter(|origin| origin.owner.kind == "Application") {
+            if let Some(Lineage { root, environment: Some(name), is_environment_stated: false, .. }) =
+                self.lineages.get(&origin.target)
+            {
+                definitions.entry((name, &origin.owner)).or_default().push((root, &origin.spec));
+            }
+        }
+        let rivals = definitions.iter().flat_map(|((name, _), all)| {
+            let has_rival = |one: &&(&Arc<Root>, &Value)| all.iter().any(|other| other.0 != one.0 && other.1 != one.1);
+            all.iter().filter(has_rival).map(|(root, _)| (Arc::clone(root), String::clone(name)))
+        });
+        rivals.collect()
     }
 
     /// Returns whether `owner` is new below its root. Owners that deploy each other would otherwise be followed in every

@@ -14,7 +14,7 @@ use crate::deploy_tool::DeployTool;
 use crate::files::FileUses;
 use crate::operators::Operator;
 pub use crate::target::HelmOptions;
-use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
+use crate::target::{DEFAULT_NAMESPACE, Document, Skipped, Target};
 
 /// Where to look for manifests, and how to render them.
 #[derive(Debug, Clone, Default)]
@@ -103,6 +103,8 @@ pub struct Discovery {
     pub inputs: BTreeSet<PathBuf>,
     /// What the targets were compared with; `None` if there is only one version.
     pub base: Option<Base>,
+    /// The Secrets of both versions, including those of the targets that need no test. It is empty if there is only one version.
+    pub secrets: Vec<Document>,
     /// The temporary files that the targets refer to. The workspace must be kept until the test ends.
     pub workspace: Workspace,
 }

@@ -1,14 +1,16 @@
 //! Takes the manifests that nothing deploys out of a version, once its [owners](super::owners) are known.
 //!
 //! This happens only below a tested path that has roots, and only if those roots deploy files of this repository. In any
-//! doubt, a manifest stays in the test.
+//! doubt, a manifest stays in the test. So does a workload that the tested change edits, because a script or another
+//! repository may deploy it.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::gitops::OwnerKind;
+use super::surroundings::Unlisted;
 use super::version::{Record, Undeployed, Version};
-use super::{appearance, generator, helm, markers};
+use super::{appearance, generator, helm, markers, workload};
 use crate::boundary;
 use crate::files::FileUse;
 use crate::target::Target;
@@ -28,24 +30,43 @@ struct Survey {
     uncertain: HashSet<PathBuf>,
 }
 
+/// The two versions of a change.
+pub struct Change<'a> {
+    pub old: &'a mut Version,
+    /// Whether the change edits a file, which is given by its path in either version.
+    pub edits: &'a dyn Fn(&Path) -> bool,
+}
+
 /// Sets [`Version::undeployed`], and keeps only the environments that the user has selected. The trees of owners must
 /// be complete.
 ///
 /// If one version keeps all its manifests, so does the other. An untouched file would otherwise look new or removed.
-pub fn set_aside(versions: &mut [&mut Version]) {
-    let mut surveys = Vec::from_iter(versions.iter().map(|version| Survey::of(version)));
-    if surveys.iter().any(|survey| survey.governed.is_empty()) {
-        surveys.iter_mut().for_each(|survey| survey.governed.clear());
+pub fn set_aside(new: &mut Version, change: Option<Change<'_>>) {
+    let mut survey = Survey::of(new);
+    let Some(Change { old, edits }) = change else { return apply(&survey, &HashSet::new(), new) };
+    let mut old_survey = Survey::of(old);
+    if survey.governed.is_empty() || old_survey.governed.is_empty() {
+        (survey.governed, old_survey.governed) = (Vec::new(), Vec::new());
     }
-    versions.iter_mut().zip(&surveys).for_each(|(version, survey)| apply(survey, version));
+    let [after, before] = [survey.idle_workloads(new), old_survey.idle_workloads(old)];
+    let is_edited =
+        |name: &String| [&after, &before].iter().filter_map(|it| it.get(name)).flatten().any(|it| edits(it));
+    // A target that has lost its owner is removed, whatever else happens to its files.
+    let kept =
+        after.keys().filter(|name| is_edited(name) && !old.owners.lineages.contains_key(*name)).cloned().collect();
+    apply(&survey, &kept, new);
+    apply(&old_survey, &before.into_keys().filter(|name| kept.contains(name)).collect(), old);
 }
 
-fn apply(survey: &Survey, version: &mut Version) {
+/// `kept` has the names of the targets that stay although nothing deploys them.
+fn apply(survey: &Survey, kept: &HashSet<String>, version: &mut Version) {
+    version.separate_clusters();
     let installed: HashSet<PathBuf> =
         version.targets.iter().flat_map(|it| &it.installed_charts).map(|it| boundary::resolve(it)).collect();
     version.remove_found(|path, record, _| !record.is_named && path.ancestors().any(|it| installed.contains(it)));
-    let mut undeployed = Undeployed::default();
-    let is_idle = |path: &Path, record: &Record| record.generator.is_none() && survey.is_undeployed(path);
+    let mut undeployed = Undeployed { unlisted: survey.unlisted(version), ..Undeployed::default() };
+    let kept_files = keep(kept, version);
+    let is_idle = |path: &Path, record: &Record| !record.is_undeployed && survey.is_idle(path, record);
     for record in version.records.values() {
         if let Some(path) = record.found_at.as_ref().filter(|path| is_idle(path, record)) {
             undeployed.paths.insert(path.clone());
@@ -58,6 +79,7 @@ fn apply(survey: &Survey, version: &mut Version) {
         !version.owners.is_deployed(path)
             && !path.ancestors().any(|it| installed.contains(it))
             && survey.is_undeployed(path)
+            && !kept_files.contains(path)
     };
     let mut files = Vec::from_iter(version.found.plain_files.values().filter(|file| is_left(file)).cloned());
     version.skipped.retain(|skipped| {
@@ -69,13 +91,25 @@ fn apply(survey: &Survey, version: &mut Version) {
     });
     files.iter().for_each(|file| version.files.insert(file.clone(), NOT_DEPLOYED));
     undeployed.paths.extend(files);
-    for document in version.remove_found(|path, record, _| is_idle(path, record)) {
-        undeployed.documents.entry(document.title()).or_default().push(document);
-    }
+    version.remove_found(|path, record, _| is_idle(path, record));
     version.remove(&version.owners.below(|root| undeployed.paths.contains(&root.holder)));
     version.undeployed = Some(undeployed);
     keep_selected(version);
     detach_lone_applications(version);
+}
+
+/// Gives each of these targets an environment of its own. Returns their plain files.
+fn keep(names: &HashSet<String>, version: &mut Version) -> HashSet<PathBuf> {
+    let environment = |name: &str| Some(format!("{name} (without an owner)"));
+    for (name, record) in version.records.iter_mut().filter(|(name, _)| names.contains(*name)) {
+        (record.is_undeployed, record.environment) = (true, environment(name));
+    }
+    let mut files = HashSet::new();
+    for target in version.targets.iter_mut().filter(|target| names.contains(&target.name)) {
+        (target.is_undeployed, target.environment) = (true, environment(&target.name));
+        files.extend(target.source_files().iter().filter_map(|file| version.found.plain_files.get(*file)).cloned());
+    }
+    files
 }
 
 impl Survey {
@@ -100,6 +134,48 @@ impl Survey {
         }
     }
 
+    /// Returns the files of each chart, overlay and group of manifests that may have a workload, but is not deployed.
+    fn idle_workloads(&self, version: &Version) -> HashMap<String, Vec<PathBuf>> {
+        let rendered = version.records.iter().filter(|(_, record)| {
+            record.found_at.as_ref().is_some_and(|path| self.is_idle(path, record))
+                && record.print.as_ref().is_some_and(|print| print.may_define_pods() && !print.may_define_syncs())
+        });
+        let mut all = HashMap::from_iter(rendered.map(|(name, record)| (name.clone(), record.files().collect())));
+        for target in version.targets.iter().filter(|target| target.is_plain() && target.owners.is_empty()) {
+            let files = target.source_files().into_iter().filter_map(|file| version.found.plain_files.get(file));
+            let files = Vec::from_iter(files.cloned());
+            let may_have_pods = target.documents.iter().any(workload::is_workload) || !target.errors.is_empty();
+            if may_have_pods && !files.is_empty() && files.iter().all(|file| self.is_undeployed(file)) {
+                all.insert(target.name.clone(), files);
+            }
+        }
+        all
+    }
+
+    /// Returns the files that no tool applies.
+    fn unlisted(&self, version: &Version) -> Unlisted {
+        let is_idle = |record: &&Record| record.found_at.as_ref().is_some_and(|path| self.is_idle(path, record));
+        let (idle, deployed): (Vec<&Record>, Vec<&Record>) = version.records.values().partition(is_idle);
+        let overlays = idle.iter().filter(|it| it.found_at.as_ref().is_some_and(|path| !helm::is_chart(path)));
+        let is_below_kustomization = |file: &Path| {
+            let mut directories = file.ancestors().filter(|it| version.found.paths.contains(*it));
+            !self.named.contains(file) && directories.any(Path::is_dir)
+        };
+        let plain = version.found.plain_files.values().filter(|file| {
+            self.is_undeployed(file) || (version.owners.lineages.is_empty() && is_below_kustomization(file))
+        });
+        let mut files = BTreeSet::from_iter(overlays.flat_map(|record| record.files()).chain(plain.cloned()));
+        if !files.is_empty() {
+            let used = HashSet::<_>::from_iter(deployed.iter().flat_map(|record| record.files()));
+            files.retain(|file| !used.contains(file) && !version.owners.is_deployed(file));
+        }
+        Unlisted::new(files, version.found.searches.first().cloned().unwrap_or_default())
+    }
+
+    fn is_idle(&self, path: &Path, record: &Record) -> bool {
+        record.generator.is_none() && self.is_undeployed(path)
+    }
+
     fn is_undeployed(&self, path: &Path) -> bool {
         let closest = path.ancestors().filter(|_| !self.governed.is_empty()).find(|it| self.named.contains(*it));
         closest.is_some_and(|named| named != path && self.governed.iter().any(|it| it == named))
@@ -109,7 +185,7 @@ impl Survey {
 }
 
 /// Returns whether something that may define owners could not be read.
-fn may_lack_owners(version: &Version) -> bool {
+pub fn may_lack_owners(version: &Version) -> bool {
     let broken = version.targets.iter().filter(|it| !it.errors.is_empty() && it.all_documents().next().is_none());
     let mut records =
         broken.map(|it| &it.name).chain(version.unrendered.keys()).filter_map(|name| version.records.get(name));

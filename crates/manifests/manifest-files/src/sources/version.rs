@@ -1,6 +1,6 @@
 //! The [`Target`]s of one version of the manifests (old or new), while they are being rendered.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -16,12 +16,13 @@ use super::job::{Job, Source};
 use super::owners::Owners;
 use super::rendered::Rendered;
 use super::request::{Discovery, Request, Role, SharedSettings};
+use super::surroundings::Unlisted;
 use super::workspace::Workspace;
 use super::{background, gitops, paths, tool};
 use crate::base::Base;
 use crate::boundary;
 use crate::files::{FileUse, FileUses, has_target};
-use crate::target::{Document, Input, Skipped, Target, TargetKind};
+use crate::target::{Input, Skipped, Target, TargetKind};
 
 /// Turns a path of a version into the name of a target.
 pub type Naming<'a> = &'a (dyn Fn(&str) -> String + Sync);
@@ -73,6 +74,8 @@ pub struct Record {
     pub environment: Option<String>,
     /// The owners in the target whose manifests cannot be rendered as they are deployed.
     pub unresolved: HashSet<ObjectId>,
+    /// See [`Target::is_undeployed`].
+    pub is_undeployed: bool,
     pub is_scanned: bool,
 }
 
@@ -94,8 +97,8 @@ pub struct Found {
 pub struct Undeployed {
     /// The canonical paths of the charts, overlays and plain files.
     pub paths: BTreeSet<PathBuf>,
-    /// The objects in the plain files, by title.
-    pub documents: BTreeMap<String, Vec<Document>>,
+    /// The files that no tool applies. These include the files below a kustomization that does not list them.
+    pub unlisted: Unlisted,
 }
 
 impl Record {
@@ -250,8 +253,9 @@ impl Version {
         match rendered {
             Rendered::Target(target) => {
                 let environment = self.records.get(&name).and_then(|record| record.environment.clone());
+                let is_undeployed = self.records.get(&name).is_some_and(|record| record.is_undeployed);
                 let owners = self.owners.lineages.get(&name).map(|it| it.names.clone()).unwrap_or_default();
-                self.targets.push(Target { name, environment, owners, ..*target });
+                self.targets.push(Target { name, environment, owners, is_undeployed, ..*target });
             }
             Rendered::Releases(releases) => {
                 let mut record = self.records.get(&name).cloned().unwrap_or_default();
@@ -297,27 +301,44 @@ impl Version {
         }
     }
 
-    /// Forgets the selected charts, overlays and plain files of the search. Returns the objects of those files.
-    pub fn remove_found(&mut self, is_selected: impl Fn(&Path, &Record, &Owners) -> bool) -> Vec<Document> {
+    /// Forgets the selected charts, overlays and plain files of the search.
+    pub fn remove_found(&mut self, is_selected: impl Fn(&Path, &Record, &Owners) -> bool) {
         let is_dropped =
             |record: &Record| record.found_at.as_ref().is_some_and(|it| is_selected(it, record, &self.owners));
         let mut names: HashSet<String> =
             self.records.iter().filter(|it| is_dropped(it.1)).map(|it| it.0.clone()).collect();
-        let mut documents = Vec::new();
         for target in self.targets.iter_mut().filter(|target| target.is_plain() && target.owners.is_empty()) {
             let Some(record) = self.records.get(&target.name) else { continue };
             let is_dropped = |file: &String| {
                 self.found.plain_files.get(file).is_some_and(|it| is_selected(it, record, &self.owners))
             };
             let had_files = target.all_documents().next().is_some() || !target.errors.is_empty();
-            documents.extend(target.documents.extract_if(.., |document| is_dropped(&document.file)));
+            target.documents.retain(|document| !is_dropped(&document.file));
             target.delegated.retain(|document| !is_dropped(&document.file));
             target.errors.retain(|error| !is_dropped(&error.location.file));
             let is_empty = target.all_documents().next().is_none() && target.errors.is_empty();
             names.extend((had_files && is_empty).then(|| target.name.clone()));
         }
         self.remove(&names);
-        documents
+    }
+
+    /// Gives each of the [rival roots](Owners::rival_roots) an environment of its own.
+    pub fn separate_clusters(&mut self) {
+        for (root, shared) in self.owners.rival_roots() {
+            let file = root.holder.file_name().unwrap_or_default().display();
+            let own = Some(format!("{shared} ({file}: {})", root.owner.name));
+            for (name, lineage) in &mut self.owners.lineages {
+                if lineage.root == root && lineage.environment.as_ref() == Some(&shared) {
+                    let record = self.records.get_mut(name).map(|it| &mut it.environment);
+                    let target = self.targets.iter_mut().find(|it| it.name == *name).map(|it| &mut it.environment);
+                    record
+                        .into_iter()
+                        .chain(target)
+                        .chain([&mut lineage.environment])
+                        .for_each(|it| it.clone_from(&own));
+                }
+            }
+        }
     }
 
     /// Fails if the user has selected an environment that the version lacks.
@@ -341,6 +362,10 @@ impl Version {
             .filter(|it| it.is_helmfile_release() || !matches!(it.kind, TargetKind::Chart { .. }))
         {
             target.tool = requests.get(&target.name).and_then(|request| request.tool).unwrap_or(target.tool);
+        }
+        for target in &mut self.targets {
+            let is_named = requests.get(&target.name).is_some_and(|request| request.tool.is_some());
+            target.is_tool_stated = is_named || !target.owners.is_empty();
         }
         untested
     }
@@ -376,6 +401,7 @@ impl Version {
             target
                 .former_names
                 .extend(self.records.get(&target.name).into_iter().flat_map(|it| it.former_names.clone()));
+            target.assumptions.extend(target.is_undeployed.then(|| "it is deployed alone, and by hand".to_owned()));
         }
         self.unrendered.retain(|name, _| !self.records.get(name).is_some_and(Record::is_optional));
         let rendered: BTreeSet<&str> = self.targets.iter().map(|target| target.name.as_str()).collect();
@@ -395,6 +421,7 @@ impl Version {
         self.skipped.order_by_key(|it| (it.location.clone(), it.what.clone(), it.reason.clone()));
         let inputs = self.records.values().flat_map(|record| record.files().chain(record.generator.clone()));
         let inputs = inputs.chain(self.found.plain_files.into_values()).collect();
-        Discovery { targets: self.targets, skipped: self.skipped, files: self.files, inputs, base, workspace }
+        let Self { targets, skipped, files, .. } = self;
+        Discovery { targets, skipped, files, inputs, base, secrets: Vec::new(), workspace }
     }
 }

@@ -221,6 +221,7 @@ impl Walker<'_> {
             let name = child.file_name();
             let path = paths::normalize(&child.path());
             let is_directory = path.is_dir();
+            let is_dangling = !is_chart && appearance::has_manifest_extension(&path) && !path.exists();
             let is_candidate = if is_directory {
                 let is_one_of = |names: &[&str]| names.iter().any(|other| name == *other);
                 !(is_one_of(&SKIPPED_DIRECTORIES) || is_chart && is_one_of(&CHART_DIRECTORIES))
@@ -232,10 +233,18 @@ impl Walker<'_> {
                     && kustomization.as_ref() != Some(&path)
             };
             let real = if path.is_symlink() { path.canonicalize().ok() } else { Some(directory.real.join(&name)) };
-            let Some(real) = real.filter(|real| is_candidate && !directory.real.starts_with(real)) else { continue };
+            let real = real.filter(|real| is_candidate && !directory.real.starts_with(real));
+            if real.is_none() && !is_dangling {
+                continue;
+            }
             let absolute = pending.absolute.join(&name);
             let is_ignored =
                 ignores.as_ref().is_some_and(|ignores| pending.is_ignored || is_ignored(ignores, &absolute));
+            let Some(real) = real else {
+                let skipped = paths::skipped("link", &path, "the file that it points to does not exist".to_owned());
+                self.found.skipped.extend((!is_ignored && !exclusions.matches(&absolute)).then_some(skipped));
+                continue;
+            };
             let entry = Entry { path, real, is_named: false };
             if is_ignored && !self.tracked.contains(&directory.real.join(&name)) {
                 self.leave_out(&entry, FileUse::NoEffect("git ignores it"));

@@ -14,8 +14,9 @@ use crate::manifests::Manifests;
 use crate::route_references::Routes;
 use crate::spec::{Strategy, WorkloadSpec};
 
-/// Returns an [`App`] for each workload, based only on the manifests. No real image has been inspected yet.
-pub fn infer(manifests: &Manifests, links: &Links, routes: &Routes) -> Vec<App> {
+/// Returns an [`App`] for each workload, based only on the manifests. No real image has been inspected yet. See
+/// [`traffic::entry`] for `choice`.
+pub fn infer(manifests: &Manifests, links: &Links, routes: &Routes, choice: usize) -> Vec<App> {
     let settings = settings::read(manifests, links);
     let dependencies = settings::dependencies(links, &settings);
     let needed: BTreeSet<usize> = dependencies.iter().flatten().copied().collect();
@@ -28,7 +29,7 @@ pub fn infer(manifests: &Manifests, links: &Links, routes: &Routes) -> Vec<App> 
     let app = |(index, (settings, dependencies))| {
         let workload: &LinkedWorkload = &links.workloads[index];
         let is_needed = needed.contains(&index);
-        let candidate = traffic::entry(&links.services, workload, &intrusions[index], routes);
+        let candidate = traffic::entry(&links.services, workload, &intrusions[index], routes, choice);
         let has_entry = match (workload.facts.users, &candidate) {
             (Some(false), _) => Fact::stated(false, "users"),
             (_, Err(objection)) => objection.clone(),

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 
 use squall_api::core::v1::Probe;
 use squall_lab::scenario::WorkloadKind;
+use squall_objects::hosts::Hosts;
 use squall_workload::knowledge::COMMANDS;
 use squall_workload::probes::probes;
 
@@ -27,29 +28,27 @@ pub struct Settings {
     pub leader_election: Option<bool>,
 }
 
-/// The Services by namespace and name.
-struct ServiceIndex<'a>(HashMap<[&'a str; 2], usize>);
+/// Resolves host names to the indexes of Services, by the rules of [`Hosts`].
+struct ServiceIndex {
+    hosts: Hosts,
+    indexes: HashMap<String, usize>,
+}
 
-impl<'a> ServiceIndex<'a> {
-    fn new(services: &'a [Service], indexes: impl Iterator<Item = usize>) -> Self {
-        Self(indexes.map(|index| ([&*services[index].object.namespace, &services[index].object.name], index)).collect())
+impl ServiceIndex {
+    fn new(services: &[Service], indexes: impl Iterator<Item = usize>) -> Self {
+        let key = |index: usize| format!("{}.{}", services[index].object.name, services[index].object.namespace);
+        let indexes = HashMap::from_iter(indexes.map(|index| (key(index), index)));
+        let namespaces = services.iter().map(|service| service.object.namespace.clone()).collect();
+        Self { hosts: Hosts { services: indexes.keys().cloned().collect(), namespaces, ..Hosts::default() }, indexes }
     }
 
-    /// Resolves a host name such as `db`, `db.shop.svc` or `db-0.db` to a Service, relative to `namespace`.
     fn resolve(&self, host: &str, namespace: &str) -> Option<usize> {
-        let labels: Vec<&str> = host.splitn(4, '.').collect();
-        let find = |namespace: &str, name: &str| self.0.get(&[namespace, name]).copied();
-        match labels.as_slice() {
-            [name] => find(namespace, name),
-            [first, second] => find(second, first).or_else(|| find(namespace, second)),
-            [first, second, third, ..] => find(second, first).or_else(|| find(third, second)),
-            [] => None,
-        }
+        self.indexes.get(&self.hosts.find(host, namespace)?).copied()
     }
 }
 
 impl Settings {
-    fn add_text(&mut self, text: &str, namespace: &str, hosts: &ServiceIndex<'_>) {
+    fn add_text(&mut self, text: &str, namespace: &str, hosts: &ServiceIndex) {
         let text = text.to_ascii_lowercase();
         for word in text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-') {
             self.services.extend(hosts.resolve(word, namespace));
@@ -105,7 +104,7 @@ fn assignment(name: &str, value: &str) -> String {
 
 fn workload_settings(
     workload: &WorkloadSpec,
-    hosts: &ServiceIndex<'_>,
+    hosts: &ServiceIndex,
     configurations: &mut Configurations<'_, Settings>,
 ) -> Settings {
     let namespace = workload.object.namespace.as_str();
@@ -124,7 +123,7 @@ fn workload_settings(
 }
 
 /// Returns the first Service that the command of an `exec` probe names as a host.
-fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex<'_>) -> Option<usize> {
+fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex) -> Option<usize> {
     let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
     let words: Vec<&str> =
         command.flat_map(|word| word.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()).collect();

@@ -2,6 +2,7 @@
 //! users.
 
 use squall_api::core::v1::ServicePort;
+use squall_collections::Order;
 use squall_workload::fact::Fact;
 use squall_workload::knowledge::NAMES;
 use squall_workload::known_images;
@@ -33,12 +34,15 @@ pub struct Entry {
 /// Returns the Service port that most likely serves the workload's users. Ports that are [exposed](Entry::is_exposed)
 /// are preferred, and a headless Service is the last choice.
 ///
+/// A `choice` above zero selects a further Service that leads to another port of the pods, if there is one.
+///
 /// If no port has users, the error says why. Of several reasons, it gives the one with the weakest evidence.
 pub fn entry(
     services: &[Service],
     workload: &LinkedWorkload,
     intrusions: &Intrusions,
     routes: &Routes,
+    choice: usize,
 ) -> Result<Entry, Fact<bool>> {
     let mut objections = Vec::new();
     let mut candidates = Vec::new();
@@ -94,7 +98,15 @@ pub fn entry(
             }
         }
     }
-    candidates.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, entry)| entry).ok_or_else(|| {
+    candidates.order_by_key(|(rank, _)| *rank);
+    let mut entries: Vec<Entry> = Vec::new();
+    for (_, entry) in candidates {
+        let is_another =
+            entries.iter().all(|it| it.service != entry.service && it.container_port != entry.container_port);
+        let is_usable = entry.container_port.is_some() && !services[entry.service].is_headless();
+        entries.extend((entries.is_empty() || (is_another && is_usable)).then_some(entry));
+    }
+    entries.get(choice).or(entries.first()).cloned().ok_or_else(|| {
         let weakest = objections.into_iter().min_by_key(|objection| objection.evidence);
         weakest.unwrap_or_else(|| Fact::declared(false, "no Service sends TCP traffic to its pods"))
     })

@@ -149,7 +149,11 @@ mod tests {
         old.inspect(|old| fs::write(&path, old).unwrap());
         let file = Files::new(directory.path(), SystemTime::now()).open(&path).unwrap();
         let secret = model("{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {a: CANARY}}");
-        let patch = git_diff(&Rewrite { file, text: new.to_owned() }, &SecretValues::of(&[secret], &[])).unwrap();
+        let patch = git_diff(
+            &Rewrite { file, text: new.to_owned() },
+            &SecretValues::of(&[secret], &crate::SecretSources::default()),
+        )
+        .unwrap();
         assert!(patch.lines().all(is_printable) && !patch.contains("CANARY"), "{patch:?}");
         fs::write(directory.path().join("patch"), &patch).unwrap();
         let mut git = Command::new("git");

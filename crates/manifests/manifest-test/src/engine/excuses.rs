@@ -15,8 +15,12 @@ pub async fn excused(
     runner: &mut Runner<'_>,
 ) -> anyhow::Result<Vec<Finding>> {
     let options = Options { context: former.context.clone(), ignores: former.ignores.clone(), ..options.clone() };
-    let mut errors =
-        examine_aside(model_of(target.model.target.clone(), &options.context), &options, runner).await?.findings;
+    let mut model = model_of(target.model.target.clone(), &options.context);
+    model.inherit_images(&target.model);
+    if let Some((old, original)) = model.old_version_mut().zip(target.model.old_version()) {
+        old.inherit_images(original);
+    }
+    let mut errors = examine_aside(model, &options, runner).await?.findings;
     errors.retain(|error| error.fails() && !target.counterpart(error).is_some_and(Finding::fails));
     Ok(errors)
 }

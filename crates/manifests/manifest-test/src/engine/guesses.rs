@@ -17,10 +17,11 @@ use crate::schedule::{self, Subject, merge};
 /// as a note. Problems of the test cluster are ignored here, so that these runs cannot affect the verdict.
 pub async fn test_opposites(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
     let mut opposites = Vec::new();
-    for (index, TargetOutcome { model, .. }) in
+    for (index, TargetOutcome { model, unaltered, .. }) in
         targets.iter().enumerate().filter(|(_, one)| one.model.programs.is_empty())
     {
-        let Some((strict, workloads)) = model.without_lenient_guesses(&options.context) else { continue };
+        let Some((strict, mut workloads)) = model.without_lenient_guesses(&options.context) else { continue };
+        workloads.retain(|index| !unaltered.contains(&(*index, Check::Rollout)));
         let is_needed = |check: &Check| {
             let applies = |model: &Model, index: usize| check.applies(model, &model.workloads[index]);
             matches!(check, Check::Rollout | Check::Drain)

@@ -7,6 +7,7 @@ use squall_lab::runner::Backend;
 use squall_manifest_files::base::Base;
 use squall_manifest_files::files::FileUses;
 use squall_manifest_model::{Model, Workload};
+use squall_objects::ObjectId;
 
 use crate::agreement::RealRun;
 use crate::application::ApplicationResult;
@@ -16,6 +17,7 @@ use crate::harm;
 use crate::observation::Behavior;
 use crate::rule::Harm;
 use crate::runner::ReportedRuns;
+use crate::verdict::ExistingGaps;
 
 /// The result of a test.
 #[derive(Debug, Default)]
@@ -40,7 +42,7 @@ pub struct Outcome {
     /// The old version that the manifests were compared with. It is set only if a change is tested.
     pub base: Option<Base>,
     /// Whether a change may pass although a part of it is untested, if that part could not be tested before either.
-    pub allows_existing_gaps: bool,
+    pub existing_gaps: ExistingGaps,
 }
 
 /// The result of a test for one target.
@@ -64,6 +66,10 @@ pub struct TargetOutcome {
     pub ancestor: Option<String>,
     /// The indexes of the workloads whose old version did not start.
     pub never_started: BTreeSet<usize>,
+    /// The checks that were left out because the change cannot alter their result, each with the index of its workload.
+    pub unaltered: BTreeSet<(usize, Check)>,
+    /// The Services that got requests although they are not the entry of their workloads.
+    pub other_services: BTreeSet<ObjectId>,
     /// The checks that were repeated with real containers.
     pub real_runs: Vec<RealRun>,
     /// The checks that were not repeated with real containers, although the workload's images can run. Each entry

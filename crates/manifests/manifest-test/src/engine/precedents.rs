@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use squall_api::core::v1::{Container, VolumeMount};
+use squall_application::Failure;
 use squall_manifest_files::target::Target;
 use squall_manifest_model::{Model, Workload};
 use squall_workload::program::data::is_lasting;
@@ -149,6 +150,10 @@ async fn settle(
 /// Whether going back does the harm, rather than being back.
 fn is_caused_by_leaving(target: &TargetOutcome, finding: &Finding, to_base: &Step) -> bool {
     let (harm, is_of_upgrade) = (target.harm(finding), finding.checks.contains(&Check::Upgrade));
+    // Nothing in the manifests shows that the base never ran: someone may have converted the data by hand.
+    if finding.failure.as_ref().is_some_and(|failure| failure.key == Failure::DATA_FORMAT) {
+        return true;
+    }
     if !to_base.errors.is_empty() {
         // Going back to the data that the base has hidden is the repair.
         let mut hidden = to_base.errors.iter().filter(|it| it.rule.harm() == Some(Harm::LostData));

@@ -27,6 +27,8 @@
 //!
 //! Two modules save time. `stages` lets several checks share one simulated deploy. `shape` finds similar workloads, so
 //! that only one of them is simulated.
+//!
+//! `stand_ins` offers the same adaptations to a sweep, in which the user's own command writes the objects.
 
 mod argo;
 mod arms;
@@ -50,6 +52,7 @@ mod setup;
 mod shape;
 mod size;
 mod stages;
+mod stand_ins;
 mod step;
 mod steps;
 mod tasks;
@@ -73,6 +76,7 @@ pub use scenario::Plan;
 pub use setup::{Setup, Variant};
 pub use shape::{ShapeFinder, has_shapes};
 pub use size::tested_replicas;
+pub use stand_ins::StandIns;
 pub use steps::BROKEN_VERSION_SECONDS;
 pub use tasks::Task;
 pub use timing::{ASSUMED_PULL, skipped_toleration};

@@ -10,14 +10,17 @@ use squall_manifest_files::target::{Input, Skipped, Target};
 use squall_manifest_model::{Model, Workload};
 use squall_objects::escape::visible;
 
+use crate::check::Occasion;
+use crate::harm::{Downtimes, limit_for};
 use crate::phrases::count;
 
 /// A GitHub workflow that tests each pull request.
 pub const WORKFLOW: &str = include_str!("workflow.yaml");
 
-/// Returns the text of a new project file with the settings of `request`. Each chart in `models` gets its own entry.
+/// Returns the text of a new project file with the settings of `request`. Each chart in `models` gets its own entry,
+/// and the measured `downtimes` are accepted.
 #[must_use]
-pub fn template(request: &Request, models: &[Model]) -> String {
+pub fn template(request: &Request, models: &[Model], downtimes: &Downtimes) -> String {
     let list = |items: Vec<String>| {
         items.iter().map(|item| to_inline_yaml(&item.as_str().into())).collect::<Vec<_>>().join(", ")
     };
@@ -53,7 +56,7 @@ pub fn template(request: &Request, models: &[Model]) -> String {
         "\n# Paths to leave out, as in .gitignore.\nexclude: [{}]\n",
         list(request.exclude.clone())
     ));
-    text + &availability(models) + include_str!("template.yaml")
+    text + &availability(models, downtimes) + include_str!("template.yaml")
 }
 
 /// Says what share of the deployed workloads can be tested. Whatever cannot be rendered counts as one workload.
@@ -99,26 +102,32 @@ fn environments(models: &[Model]) -> String {
     text
 }
 
-/// Proposes entries for the key `availability`. A team that runs a single pod already lives with its downtime, so that is
-/// accepted, unless another target runs the same workload with more pods.
-fn availability(models: &[Model]) -> String {
-    let names = |is_selected: fn(&Workload) -> bool| {
-        let workloads =
-            models.iter().flat_map(|model| &model.workloads).filter(|it| it.entry.is_some() && is_selected(it));
-        BTreeSet::from_iter(workloads.map(|it| visible(&to_inline_yaml(&it.qualified_name().into()))))
+/// Proposes entries for the key `availability`. A team that runs a single pod already lives with its downtime, so as much as was
+/// measured is accepted, unless another target runs the same workload with more pods.
+fn availability(models: &[Model], downtimes: &Downtimes) -> String {
+    let workloads = models.iter().flat_map(|model| &model.workloads);
+    let replicated = workloads.filter(|it| it.entry.is_some() && !it.has_one_pod());
+    let replicated = BTreeSet::from_iter(replicated.map(Workload::qualified_name));
+    let mut accepted: BTreeMap<String, Vec<&String>> = BTreeMap::new();
+    for (name, times) in downtimes.iter().filter(|(name, _)| !replicated.contains(*name)) {
+        let limits = [(Occasion::Rollout, "rollout"), (Occasion::Drain, "drain")]
+            .map(|(occasion, key)| Some(format!("{key}: {}s", limit_for(*times.get(&occasion)?))));
+        accepted.entry(Vec::from_iter(limits.into_iter().flatten()).join(", ")).or_default().push(name);
+    }
+    let entry = |prefix: &str, limits: &str, remark: &str, names: Vec<&String>| {
+        let names =
+            names.into_iter().map(|it| format!("{prefix}  - {}\n", visible(&to_inline_yaml(&it.as_str().into()))));
+        format!("{prefix}- maxDowntime: {{{limits}}}   # {remark}\n{prefix}  workloads:\n{}", String::from_iter(names))
     };
-    let replicated = names(|it| !it.has_one_pod());
-    let exposed = &names(Workload::is_exposed) - &replicated;
-    let internal = &(&names(|_| true) - &replicated) - &exposed;
-    let entries = [
-        ("", "mayBeDown: true   # one pod each, and no route from outside", internal),
-        ("", "mayBeDown: true   # one pod each, but users reach them", exposed),
-        ("#", "maxDowntime: {rollout: 0s, drain: 0s, nodeFailure: 30s}   # several pods each", replicated),
-    ];
     let mut text = "\n# How much downtime each workload may have. Remove a workload to have its downtime reported.\navailability:\n".to_owned();
-    for (prefix, setting, names) in entries.into_iter().filter(|(.., names)| !names.is_empty()) {
-        text.push_str(&format!("{prefix}- {setting}\n{prefix}  workloads:\n"));
-        text.extend(names.iter().map(|name| format!("{prefix}  - {name}\n")));
+    text.extend(accepted.into_iter().map(|(limits, names)| entry("", &limits, "one pod each, as measured", names)));
+    if !replicated.is_empty() {
+        text.push_str(&entry(
+            "#",
+            "rollout: 0s, drain: 0s, nodeFailure: 30s",
+            "several pods each",
+            replicated.iter().collect(),
+        ));
     }
     text
 }

@@ -1,4 +1,7 @@
 
+# A finding that rests on an assumption, such as how an app reacts to SIGTERM, is only advice. With "error", it fails the test.
+assumptions: advice
+
 # Facts about apps, by workload name.
 apps:
 #  web:

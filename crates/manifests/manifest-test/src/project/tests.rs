@@ -21,7 +21,7 @@ fn template_round_trips_the_request() {
     let request = Request { paths: vec![".".into()], helm, ..Request::default() };
     let chart = Target { name: "charts/web".into(), input: Input::Chart(Box::default()), ..Target::default() };
     let project = Project::parse(
-        &template(&request, &[Model::new(chart, &squall_manifest_model::Context::default())]),
+        &template(&request, &[Model::new(chart, &squall_manifest_model::Context::default())], &[].into()),
         FILE_NAME,
     )
     .unwrap()
@@ -35,7 +35,7 @@ fn template_round_trips_the_request() {
 #[test]
 fn cluster_is_written_only_into_a_project_file_that_stays_intact() {
     let update = |text: &str| with_cluster(text, FILE_NAME, ClusterShape::default());
-    let template = template(&Request::default(), &[]);
+    let template = template(&Request::default(), &[], &[].into());
     assert_eq!(update(&template).unwrap(), template.replace("\ncluster:\n", "\ncluster:\n  autoscaled: false\n"));
     assert_eq!(update("cluster: {autoscaled: true, nodes: 5}").unwrap(), "cluster:\n  autoscaled: true\n");
     for text in ["{exclude: [a]}", "apiVersion: v1\nkind: Pod", "- a", "a: ["] {
@@ -79,7 +79,7 @@ fn error_names_the_key_and_no_type_of_the_parser() {
 #[test]
 fn proposed_availability_selects_its_workloads_once_uncommented() {
     let model = crate::fixtures::model(crate::fixtures::GOOD);
-    let text = template(&Request::default(), std::slice::from_ref(&model));
+    let text = template(&Request::default(), std::slice::from_ref(&model), &[].into());
     let entries = |text: &str| Project::parse(text, FILE_NAME).unwrap().unwrap().availability;
     assert!(entries(&text).is_empty());
     let uncommented = entries(&text.replace("\n#-", "\n-").replace("\n#  ", "\n  "));

@@ -2,6 +2,8 @@ on:
   pull_request:
   push: {branches: [main, master]}   # caches the build for all pull requests
 permissions: {contents: read}
+env:
+  SQUALL_COMMIT: COMMIT   # the full hash of a commit of Squall; change it to update Squall
 jobs:
   squall:
     runs-on: ubuntu-24.04
@@ -10,10 +12,11 @@ jobs:
       with: {fetch-depth: 0, persist-credentials: false}
     - uses: actions/cache@v5
       id: cache
-      with: {path: ~/.cargo/bin/squall, key: squall-1}   # change the key to update Squall
+      with: {path: ~/.cargo/bin/squall, key: 'squall-${{ env.SQUALL_COMMIT }}'}
     - if: steps.cache.outputs.cache-hit != 'true'
       run: |
-        git clone --depth 1 SQUALL_URL "$RUNNER_TEMP/squall"
+        git clone --filter=blob:none SQUALL_URL "$RUNNER_TEMP/squall"
+        git -C "$RUNNER_TEMP/squall" checkout --detach "$SQUALL_COMMIT"
         rustup run --install 1.95.0 cargo install --locked --path "$RUNNER_TEMP/squall/squall"
     - if: github.event_name == 'pull_request'
       run: |

@@ -21,6 +21,7 @@ const LABEL_WIDTH: usize = 9;
 pub fn brief(report: &Report, terminal: Terminal) -> String {
     let mut page = Page::new(terminal);
     let color = match report.verdict {
+        Verdict::Pass if report.passes_in_part() => YELLOW,
         Verdict::Pass => GREEN,
         Verdict::Fail => RED,
         Verdict::Inconclusive => YELLOW,
@@ -56,9 +57,12 @@ pub fn next_step(report: &Report, terminal: Terminal) -> String {
     if fixes.flat_map(|fix| &fix.edits).any(|edit| edit.diff.is_some()) {
         page.sentence("Run with --diff to see every verified fix, or with --fix to apply them.", 0);
     } else if report.verdict == Verdict::Inconclusive
-        && report.change.as_ref().is_some_and(|it| !it.untested.is_empty() && it.untested == it.existing_gaps)
+        && report
+            .change
+            .as_ref()
+            .is_some_and(|it| !it.untested.is_empty() && it.untested.iter().all(|gap| it.existing_gaps.contains(gap)))
     {
-        page.sentence("The old version has the same gaps. To let such a change pass, add --allow-existing-gaps.", 0);
+        page.sentence("The change has not caused these gaps. To let it pass, add --allow-existing-gaps.", 0);
     } else if !has_advice && report.verdict != Verdict::Pass {
         page.sentence("Run with --verbose to see the checks and the assumptions.", 0);
     }

@@ -6,20 +6,22 @@ use squall_lab::runner::Backend;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::target::{Skipped, TargetKind};
-use squall_manifest_model::{Model, Workload};
+use squall_manifest_model::Model;
 use squall_objects::escape::visible;
 
-use super::change::{change_report, untested_changes, untested_upgrades};
-use super::containers::{container_reports, failed_jobs, ran_real_task, real_run_reports};
+use super::account::{Entries, skipped_entry};
+use super::change::{change_report, untested_upgrades};
+use super::containers::{container_reports, failed_jobs, real_run_reports};
 use super::data::{
     DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
     TargetReport,
 };
 use super::expressions::Expressions;
 use super::impact::Impact;
-use super::skipped::{omission, skipped_report, unfinished, untested_objects};
+use super::omission::Omission;
+use super::skipped::{has_run, omission, skipped_report, unfinished, untested_objects};
 use super::workload::{baseline_notes, workload_report};
-use super::{files, patch, summary};
+use super::{files, patch};
 use crate::baseline::baseline_line;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
@@ -40,13 +42,16 @@ impl Report {
             seconds: outcome.duration.as_secs_f64(),
             method: describe_method(outcome),
             seed: outcome.seed,
-            change: change_report(outcome, skipped_inputs),
             warnings: all_visible(&outcome.warnings),
             untested: all_visible(&outcome.untested),
             ..Self::default()
         };
-        let tolerated = outcome.base.iter().flat_map(|base| &base.tolerated);
-        let mut skipped: BTreeSet<SkippedReport> = skipped_inputs.iter().chain(tolerated).map(skipped_report).collect();
+        let files = files::summarize(outcome);
+        let Entries { all: entries, omissions: changes } = Entries::of_change(outcome, &files);
+        let mut entries = Vec::from_iter(entries);
+        report.change = change_report(outcome, &entries);
+        let gaps = outcome.base.iter().flat_map(|base| &base.gaps).map(|gap| &gap.skipped);
+        let mut skipped: BTreeSet<SkippedReport> = skipped_inputs.iter().chain(gaps).map(skipped_report).collect();
         let mut seen = BTreeSet::new();
         for target in &outcome.targets {
             let model = &target.model;
@@ -62,21 +67,10 @@ impl Report {
                 application: target.application.components.iter().map(|id| visible(&id.to_string())).collect(),
             });
             report.workloads.extend((0..model.workloads.len()).filter_map(|index| workload_report(target, index)));
-            let has_run = |it: &Skipped| {
-                ran_real_task(model, &it.what)
-                    || (it.what.split(' ').next().is_some_and(|kind| kind.ends_with("Job"))
-                        && target.ran_in_application(&it.what))
-            };
-            skipped.extend(
-                model
-                    .skipped
-                    .iter()
-                    .filter(|it| !has_run(it))
-                    .cloned()
-                    .chain(unfinished(target))
-                    .map(|skipped| skipped_report(&skipped)),
-            );
-            for mut omission in untested_upgrades(target, &outcome.checks).into_iter().chain(untested_objects(target)) {
+            let idle = model.skipped.iter().filter(|it| !has_run(target, it)).cloned();
+            skipped.extend(idle.chain(unfinished(target)).map(|it| skipped_report(&it)));
+            let upgrades = untested_upgrades(target, &outcome.checks).into_iter();
+            for mut omission in upgrades.map(|it| Omission::new(it.what, &it.reason)).chain(untested_objects(target)) {
                 omission.sentence = visible(&format!("{prefix}{}", omission.sentence));
                 report.untested.push(omission.sentence.clone());
                 report.omissions.push(omission);
@@ -88,20 +82,24 @@ impl Report {
             report.real_runs.extend(real_run_reports(target));
             report.untested.extend(prefixed(target.unconfirmed.clone()));
             report.untested.extend(prefixed(failed_jobs(model)));
-            // Several targets may share a file. Report each finding about such a file only once.
+            // Several groups of plain manifests may share a file, which is still deployed only once.
+            let is_group = model.target.is_plain() && model.target.owners.is_empty();
             let is_first = |finding: &&Finding| {
-                finding.workload.is_some() || seen.insert((finding.location.clone(), finding.message.clone()))
+                let key = (model.target.environment.clone(), finding.location.clone(), finding.message.clone());
+                finding.workload.is_some() || !is_group || seen.insert((key, finding.fails()))
             };
             target.findings.iter().filter(is_first).for_each(|finding| report.add_finding(target, finding, repository));
         }
         report.skipped = skipped.into_iter().collect();
-        let files = files::summarize(outcome);
-        let (skipped, changes) = (Vec::from_iter(report.skipped.iter().map(omission)), untested_changes(outcome));
+        let skipped = Vec::from_iter(report.skipped.iter().map(omission));
         report.untested.splice(0..0, skipped.iter().map(|it| it.sentence.clone()));
         report.untested.extend(changes.iter().map(|it| it.sentence.clone()).chain(files.untested));
         report.omissions.extend(skipped.into_iter().chain(changes));
         (report.files, report.no_effect) = (files.files, files.no_effect);
-        (report.verdict, report.sentence) = summary::verdict_and_summary(&report, outcome);
+        if outcome.base.is_none() {
+            entries.extend(report.skipped.iter().cloned().map(skipped_entry));
+        }
+        report.conclude(entries, outcome);
         report
     }
 
@@ -149,7 +147,8 @@ impl Report {
         } else if finding.workload.is_none() && finding.severity == Severity::Error {
             let object = Some(&entry.object).filter(|object| !object.is_empty()).map(|object| format!("{object}: "));
             let lines = [object.unwrap_or_default() + &entry.message].into_iter().chain(entry.details.clone());
-            self.rejected.push([format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")]);
+            let rejection = [format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")];
+            self.rejected.extend((!self.rejected.contains(&rejection)).then_some(rejection));
         }
         self.findings.push(entry);
     }
@@ -182,7 +181,11 @@ fn describe_method(outcome: &Outcome) -> Vec<String> {
         };
         format!("{cluster}, at Kubernetes' timings; containers are simulated{exception}")
     });
-    sentences.collect::<BTreeSet<_>>().into_iter().collect()
+    let unaltered: usize = outcome.targets.iter().map(|target| target.unaltered.len()).sum();
+    let note = (unaltered > 0).then(|| {
+        format!("{} left out, because the change cannot alter the result; see --exhaustive", count(unaltered, "check"))
+    });
+    sentences.collect::<BTreeSet<_>>().into_iter().chain(note).collect()
 }
 
 fn describe_target(model: &Model) -> String {
@@ -263,10 +266,7 @@ fn finding_report(target: &TargetOutcome, finding: &Finding, repository: &Reposi
         id: baseline_line(model, finding, repository),
         impact: Impact::of(target, finding),
         source: None,
-        is_conditional: finding.assumption.is_some()
-            || (finding.basis.is_some()
-                && finding.rule.has(Property::NeedsUsers)
-                && workload.is_some_and(Workload::has_unknown_shutdown)),
+        is_conditional: finding.is_conditional(model),
     }
 }
 

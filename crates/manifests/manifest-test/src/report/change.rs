@@ -1,42 +1,45 @@
-//! Reports what a change touches, and which parts of the change were not tested.
+//! Reports what a change touches.
 
 use std::collections::BTreeSet;
 
 use squall_manifest_files::base::Base;
+use squall_manifest_files::gap::Cause;
 use squall_manifest_files::target::{Document, OtherVersion, Skipped};
 use squall_manifest_model::{Model, Strategy};
 use squall_objects::ObjectId;
 use squall_objects::escape::visible;
 
-use super::data::{ChangeReport, DeployReport, Mention};
-use super::files::is_tested;
-use super::omission::Omission;
-use super::skipped::{is_followed, skipped_report, unfinished};
+use super::data::{ChangeReport, DeployReport, Mention, SkippedReport};
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::Finding;
-use crate::phrases::first_few;
 use crate::upgrade::difference::is_unchanged;
-use crate::upgrade::{Fate, Item, Transition};
+use crate::upgrade::{Item, Transition};
+use crate::verdict::{Entry, State};
 
 /// Describes the tested change; `None` if the manifests were not compared with an old version.
-pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<ChangeReport> {
+pub fn change_report(outcome: &Outcome, account: &[Entry]) -> Option<ChangeReport> {
     let base = outcome.base.as_ref()?;
-    let mut report = ChangeReport { from: visible(&base.name), ..ChangeReport::default() };
-    report.unchanged.extend(base.unchanged.iter().map(|name| visible(name)));
-    let (mut untested, mut existing) = (skipped_inputs.to_vec(), base.existing_gaps.clone());
+    let gaps = |is_selected: &dyn Fn(&Entry) -> bool| {
+        let selected = account.iter().filter(|entry| entry.is_gap() && is_selected(entry)).cloned();
+        let reports = selected.map(|Entry { file, line, what, reason, .. }| SkippedReport { file, line, what, reason });
+        Vec::from_iter(BTreeSet::from_iter(reports))
+    };
+    let mut report = ChangeReport {
+        from: visible(&base.name),
+        unchanged: base.unchanged.iter().map(|name| visible(name)).collect(),
+        untested: gaps(&|entry| entry.blocks(outcome.existing_gaps)),
+        existing_gaps: gaps(&|entry| entry.state != State::NotTested(Cause::NewObstacle)),
+        account: account.to_vec(),
+        ..ChangeReport::default()
+    };
     add_mentions(&mut report, base, outcome);
     for target in &outcome.targets {
         let model = &target.model;
         let qualified = |name: &dyn std::fmt::Display| visible(&format!("{}: {name}", model.target.name));
         let unaffected = model.workloads.iter().filter(|workload| model.is_unaffected(workload));
         report.unchanged.extend(unaffected.map(|workload| qualified(&workload.title)));
-        let transition = Transition::of(model);
-        for skipped in changed_but_skipped(model, transition.as_ref()).into_iter().cloned().chain(unfinished(target)) {
-            existing.extend((!loses_coverage(target, &skipped)).then(|| skipped.clone()));
-            untested.push(skipped);
-        }
-        let Some(transition) = transition else { continue };
+        let Some(transition) = Transition::of(model) else { continue };
         let changed = changed_objects(&transition).filter(|_| !base.is_cluster);
         report.objects.extend(changed.map(|item| qualified(&item.key)));
         report.removed.extend(removed_workloads(&transition).map(|item| visible(&item.key.to_string())));
@@ -48,15 +51,6 @@ pub fn change_report(outcome: &Outcome, skipped_inputs: &[Skipped]) -> Option<Ch
             succeeds: !deploy.fails,
             objects: deploy.survivors.iter().map(|key| visible(&key.to_string())).collect(),
         }));
-    }
-    // A comparison with a live cluster cannot tell whether a skipped workload has changed. If at least one chart or
-    // other target was tested, assume that the skipped workloads are unchanged.
-    if !(base.is_cluster && outcome.targets.iter().any(is_tested)) {
-        let [untested, existing] = [untested, existing].map(|all| BTreeSet::from_iter(all.iter().map(skipped_report)));
-        report.existing_gaps.extend(untested.intersection(&existing).cloned());
-        report
-            .untested
-            .extend(untested.into_iter().filter(|gap| !(outcome.allows_existing_gaps && existing.contains(gap))));
     }
     Some(report)
 }
@@ -86,32 +80,22 @@ fn add_mentions(report: &mut ChangeReport, base: &Base, outcome: &Outcome) {
     }
 }
 
-/// Whether the old version of a skipped workload could be tested.
-fn loses_coverage(target: &TargetOutcome, skipped: &Skipped) -> bool {
-    let model = &target.model;
-    let position = |model: &Model| {
-        model.workloads.iter().position(|it| model.document(it.object.document).title() == skipped.what)
-    };
-    model.old_version().and_then(position).is_some()
-        && position(model).is_none_or(|index| !target.never_started.contains(&index))
-}
-
 /// Whether the change leaves every workload unaffected. Returns `false` if no manifests were found at all.
 pub fn needs_no_test(outcome: &Outcome) -> bool {
     let models = || outcome.targets.iter().map(|target| &target.model);
-    let has_others = outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty() || !base.tolerated.is_empty());
+    let has_others = outcome.base.as_ref().is_some_and(|base| !base.unchanged.is_empty() || !base.gaps.is_empty());
     (models().next().is_some() || has_others)
         && models().all(|model| model.workloads.iter().all(|workload| model.is_unaffected(workload)))
 }
 
 /// Returns the added, changed and removed objects. Objects that another chart or overlay defines are left out.
-fn changed_objects<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
+pub fn changed_objects<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
     let Transition { old, new, .. } = transition;
     let present = new.items().filter(|item| !is_unchanged(old.get(&item.key), Some(item)));
     present.chain(old.items().filter(|item| new.get(&item.key).is_none())).filter(|it| it.document.lender.is_none())
 }
 
-fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
+pub fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<Item = &'t Item<'a>> {
     let old = transition.old.model;
     let documents = old.workloads.iter().map(|workload| workload.object.document);
     let skipped: BTreeSet<&str> = old.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
@@ -123,7 +107,7 @@ fn removed_workloads<'t, 'a>(transition: &'t Transition<'a>) -> impl Iterator<It
 }
 
 /// Returns the skipped workloads that the change affects. Jobs and pods are left out, as they have no rollout to test.
-fn changed_but_skipped<'a>(model: &'a Model, transition: Option<&Transition<'_>>) -> Vec<&'a Skipped> {
+pub fn changed_but_skipped<'a>(model: &'a Model, transition: Option<&Transition<'_>>) -> Vec<&'a Skipped> {
     let has_changed = |document: &Document| {
         let Some(Transition { old, new, .. }) = transition else { return true };
         let differs = |key: &ObjectId| !is_unchanged(old.get(key), new.get(key));
@@ -138,55 +122,13 @@ fn changed_but_skipped<'a>(model: &'a Model, transition: Option<&Transition<'_>>
     model.skipped.iter().filter(is_touched).collect()
 }
 
-/// Describes the untested parts of a change. These are the removed workloads, and the changed objects that no check
-/// used.
-pub fn untested_changes(outcome: &Outcome) -> Vec<Omission> {
-    let Some(base) = &outcome.base else { return Vec::new() };
-    let identity = |document: &Document| (document.file.clone(), document.title());
-    let tested = outcome.targets.iter().filter(|target| is_tested(target)).map(|target| &target.model);
-    let versions = tested.flat_map(|model| model.old_version().into_iter().chain([model]));
-    let borrowed = versions.flat_map(|model| &model.target.documents).filter(|document| document.lender.is_some());
-    let borrowed: BTreeSet<_> = borrowed.map(identity).collect();
-    let mut omissions = Vec::new();
-    for target in &outcome.targets {
-        let (model, name) = (&target.model, &target.model.target.name);
-        let Some(transition) = Transition::of(model) else { continue };
-        let mut named: BTreeSet<String> = model.skipped.iter().map(|skipped| skipped.what.clone()).collect();
-        for item in removed_workloads(&transition) {
-            let fate = if transition.fate(item) == Fate::Deleted { "deletes it" } else { "leaves it running" };
-            let (title, location) = (item.document.title(), item.document.location(""));
-            let reason = format!("{} {fate}", transition.tool.title());
-            let sentence = visible(&format!("the removal of {title} from {name} ({location}: {reason})"));
-            omissions.push(Omission { sentence, names: vec![format!("the removal of {title}")], reason });
-            named.insert(title);
-        }
-        let versions = [transition.old.model, model];
-        let ignored: BTreeSet<_> = versions
-            .iter()
-            .flat_map(|it| it.uninterpreted())
-            .filter(|it| !is_followed(target, it))
-            .map(identity)
-            .collect();
-        let changed = changed_objects(&transition).map(|item| identity(item.document)).filter(|_| !base.is_cluster);
-        let is_used =
-            |object: &(String, String)| (is_tested(target) || borrowed.contains(object)) && !ignored.contains(object);
-        let unused = changed.filter(|object| !named.contains(&object.1) && !is_used(object));
-        let titles: Vec<String> = unused.map(|(_, title)| title).collect();
-        omissions.extend((!titles.is_empty()).then(|| {
-            let what = format!("the change to {} in {name}", first_few(&titles));
-            Omission { names: titles.clone(), ..Omission::new(what, "no check shows its effect on a workload") }
-        }));
-    }
-    omissions
-}
-
 /// Describes each workload whose upgrade was not simulated. A new workload has no upgrade, so it is left out.
-pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<Omission> {
+pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<Skipped> {
     let model = &target.model;
     let is_version_bump = matches!(model.target.other_version, Some(OtherVersion::Next(_)));
     let is_expected = !is_version_bump && checks.contains(&Check::Upgrade);
     let Some(transition) = is_expected.then_some(model).and_then(Transition::of) else { return Vec::new() };
-    let omissions = model.workloads.iter().enumerate().filter_map(|(index, workload)| {
+    let skipped = model.workloads.iter().enumerate().filter_map(|(index, workload)| {
         if model.is_unaffected(workload) || target.behaviors[index].observations.contains_key(&Check::Upgrade) {
             return None;
         }
@@ -197,7 +139,12 @@ pub fn untested_upgrades(target: &TargetOutcome, checks: &[Check]) -> Vec<Omissi
             Some(old) if old.hang().or(workload.hang()).is_some() => "no rollout of it can finish",
             Some(_) => "its old version does not start",
         };
-        Some(Omission::new(format!("the upgrade of {} under load", workload.title), reason))
+        let location = model.document(workload.object.document).location("");
+        Some(Skipped {
+            what: format!("the upgrade of {} under load", workload.title),
+            location,
+            reason: reason.to_owned(),
+        })
     });
-    omissions.collect()
+    skipped.collect()
 }

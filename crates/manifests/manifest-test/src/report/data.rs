@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use schemars::JsonSchema;
 use serde::Serialize;
 use squall_lab::runner::Backend;
+use squall_manifest_files::gap::Cause;
 
 pub use self::environment::{Action, EnvironmentReport, ObjectChange};
 pub use self::finding::{DecisionReport, EditReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary};
@@ -15,6 +16,7 @@ use super::container_data::{ContainerReport, RealRunReport};
 use super::omission::Omission;
 use super::row::Row;
 use crate::phrases::first_few;
+use crate::verdict::{Entry, State};
 
 /// The result of a test. The JSON form is a stable public format, so some keys differ from the Rust field names.
 ///
@@ -25,6 +27,8 @@ use crate::phrases::first_few;
 pub struct Report {
     /// The overall result.
     pub verdict: Verdict,
+    /// Whether everything was tested. A test can pass although it is partial.
+    pub coverage: Coverage,
     /// A one-sentence summary.
     pub sentence: String,
     /// The change that was tested, if the manifests were compared with an old version.
@@ -88,6 +92,17 @@ pub enum Verdict {
     /// No workload was tested, a part of the change remained untested, or the test machine could not run the test.
     #[default]
     Inconclusive,
+}
+
+/// Whether a test covers all of a change, or all workloads if it is not about a change.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Coverage {
+    /// Each part was tested, or has no effect.
+    #[default]
+    Complete,
+    /// At least one part was not tested.
+    Partial,
 }
 
 /// A chart, an overlay or a group of plain manifests.
@@ -161,13 +176,15 @@ pub struct ChangeReport {
     pub objects: Vec<String>,
     /// The workloads that the change removes, such as `Deployment web`.
     pub removed: Vec<String>,
-    /// The entries of the report's `skipped` list that the change touches. The test can pass only if there are none.
+    /// The untested parts of the change that keep the test from passing.
     pub untested: Vec<SkippedReport>,
     /// What the deploy tool, such as Helm or kubectl, does with each changed target.
     pub deploys: Vec<DeployReport>,
-    /// The untested parts of the change that could not be tested before either. With `--allow-existing-gaps`, they are not in
-    /// `untested`.
+    /// The untested parts of the change, except those that the change itself has made untestable. With `--allow-existing-gaps`,
+    /// none of them is in `untested`.
     pub existing_gaps: Vec<SkippedReport>,
+    /// Each changed file and object, and whether it was tested. The untested ones come first.
+    pub account: Vec<Entry>,
     /// The earlier commits that the change was compared with, because it repairs or reverts the old version.
     pub ancestors: Vec<String>,
     /// The errors of the old version that the change fixes.
@@ -261,6 +278,11 @@ impl Report {
         warnings
     }
 
+    /// Whether the test passes although a part of it was not tested. No format shows such a result in green.
+    pub(super) fn passes_in_part(&self) -> bool {
+        self.verdict == Verdict::Pass && self.coverage == Coverage::Partial
+    }
+
     /// Returns the number of workloads that finished a check.
     #[must_use]
     pub fn tested(&self) -> usize {
@@ -284,10 +306,11 @@ impl Report {
 }
 
 impl ChangeReport {
-    /// Returns the names of the untested parts that do not keep the test from passing.
-    pub(super) fn allowed_gaps(&self) -> Vec<String> {
-        let allowed = self.existing_gaps.iter().filter(|gap| self.untested.binary_search(gap).is_err());
-        Vec::from_iter(BTreeSet::from_iter(allowed.map(|gap| gap.what.clone())))
+    /// Returns the names of the parts that pass only because of `--allow-existing-gaps`, although they cannot be tested.
+    fn allowed_gaps(&self) -> Vec<String> {
+        let existing = self.account.iter().filter(|entry| entry.state == State::NotTested(Cause::ExistingObstacle));
+        let allowed = existing.filter(|entry| self.untested.iter().all(|gap| gap.what != entry.what));
+        Vec::from_iter(BTreeSet::from_iter(allowed.map(|entry| entry.what.clone())))
     }
 
     /// Names the versions that the manifests were compared with.

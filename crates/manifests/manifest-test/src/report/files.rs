@@ -4,12 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use squall_manifest_files::files::{FileUse, has_target};
+use squall_manifest_files::gap::Cause;
 use squall_manifest_files::sources::shorten;
 use squall_objects::escape::visible;
 
 use super::data::{FileReport, FileStatus};
 use crate::engine::{Outcome, TargetOutcome};
 use crate::phrases::first_few;
+use crate::verdict::{Entry, State};
 
 const ONLY_VALIDATED: &str = "its objects are valid, but no tested workload uses them";
 
@@ -20,6 +22,10 @@ pub struct FileSummary {
     /// Sentences about untested files. A file is left out if the report mentions it elsewhere.
     pub untested: Vec<String>,
     pub no_effect: Vec<String>,
+    /// The account of each file, except those in `explained`.
+    pub entries: Vec<Entry>,
+    /// The untested files that an untested object or target accounts for.
+    pub explained: Vec<Entry>,
 }
 
 /// Whether a chart, overlay or group of manifests counts as tested. It does if a check ran one of its workloads, or if
@@ -66,8 +72,22 @@ pub fn summarize(outcome: &Outcome) -> FileSummary {
         if !is_listed {
             groups.entry((status, reason)).or_default().push(file.clone());
         }
-        let reason = Some(visible(&reason.split_whitespace().collect::<Vec<_>>().join(" ")));
-        summary.files.push(FileReport { file, status, reason: reason.filter(|_| status != FileStatus::Tested) });
+        let reason = visible(&reason.split_whitespace().collect::<Vec<_>>().join(" "));
+        let (state, list) = match status {
+            FileStatus::Tested => (State::Tested, &mut summary.entries),
+            FileStatus::NoEffect => (State::NoEffect, &mut summary.entries),
+            FileStatus::NotTested if is_listed => (State::NotTested(Cause::NoCheck), &mut summary.explained),
+            FileStatus::NotTested => (State::NotTested(Cause::NotRead), &mut summary.entries),
+        };
+        list.push(Entry {
+            state,
+            what: file.clone(),
+            environment: None,
+            file: file.clone(),
+            line: 1,
+            reason: reason.clone(),
+        });
+        summary.files.push(FileReport { file, status, reason: (status != FileStatus::Tested).then_some(reason) });
     }
     for ((status, reason), files) in groups {
         let list = if status == FileStatus::NoEffect { &mut summary.no_effect } else { &mut summary.untested };

@@ -21,7 +21,7 @@ const STYLE: &str = include_str!("style.css");
 pub fn html(report: &Report, timelines: &BTreeMap<usize, String>) -> String {
     let review = Review::of(report);
     let body = html! {
-        header.verdict.(report.verdict.label().to_lowercase()) {
+        header.verdict.(report.verdict.label().to_lowercase()).partial[report.passes_in_part()] {
             h1 {
                 b { (report.verdict.label()) ":" }
                 @for clause in report.sentence.split_inclusive("; ") { " " span { (prose(clause.trim_end())) } }

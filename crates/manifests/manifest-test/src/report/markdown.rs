@@ -63,19 +63,19 @@ pub fn markdown(report: &Report) -> String {
 
 fn header(report: &Report) -> String {
     let mark = match report.verdict {
+        Verdict::Pass if report.passes_in_part() => "⚠️",
         Verdict::Pass => "✅",
         Verdict::Fail => "❌",
         Verdict::Inconclusive => "❔",
     };
     let verdict = format!("### {mark} {}: {}", report.verdict.label(), inline(&report.sentence));
-    let base = report.change.iter().map(|change| format!("Compared with {}.", inline(&change.versions())));
+    let base = report.change.iter().map(|change| format!("{}.", inline(&change.sentence())));
     paragraphs([verdict].into_iter().chain(base))
 }
 
 /// Returns the title and the items of each collapsed section that is not empty. `remaining` has one line for each new
 /// finding that is not shown in full.
 fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec<(&'static str, Vec<String>)> {
-    let unchanged = report.change.iter().flat_map(|change| &change.unchanged);
     let list =
         |label: &str, texts: &[String]| Vec::from_iter(texts.iter().map(|text| format!("- {label}{}\n", inline(text))));
     let mut sections = vec![
@@ -85,7 +85,6 @@ fn sections(report: &Report, review: &Review<'_>, remaining: Vec<String>) -> Vec
         ("Accepted findings", review.accepted.iter().map(finding_line).collect()),
         ("Real and simulated containers", list("", &review.containers)),
         ("Not tested", list("Not tested: ", &merged(&report.untested, &report.omissions))),
-        ("Unchanged, so not tested", unchanged.map(|name| format!("- {}\n", code(name))).collect()),
         ("Checks by workload", report.workloads.iter().map(|one| workload(report, one)).collect()),
         ("Method, assumptions and notes", list("", &review.remarks)),
     ];

@@ -1,6 +1,7 @@
 //! The result of a test. The `build` module composes all text once, into a [`Report`]. Each output format only lays out
 //! that text.
 
+mod account;
 mod brief;
 mod build;
 mod call_graph;
@@ -44,8 +45,8 @@ mod workload;
 pub use brief::{brief, next_step};
 pub use container_data::{ContainerMode, ContainerReport, RealRunReport};
 pub use data::{
-    ChangeReport, DecisionReport, EditReport, FileReport, FileStatus, FindingReport, FindingStatus, FixReport,
-    FixSummary, NoteSummary, Report, SkippedReport, TargetReport, Verdict, WorkloadReport,
+    ChangeReport, Coverage, DecisionReport, EditReport, FileReport, FileStatus, FindingReport, FindingStatus,
+    FixReport, FixSummary, NoteSummary, Report, SkippedReport, TargetReport, Verdict, WorkloadReport,
 };
 pub(crate) use expressions::Expressions;
 pub use fixed::fixed_manifests;
@@ -59,3 +60,5 @@ pub use sarif::sarif;
 pub use skipped::describe_skipped;
 pub use squall_objects::escape::visible;
 pub use text::text;
+
+pub use crate::verdict::{Entry, State};

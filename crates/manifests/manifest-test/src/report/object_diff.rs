@@ -89,6 +89,9 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, redact: &dyn Fn(&st
 
 /// Masks a text that may be a whole file. YAML or JSON with a credential is formatted anew.
 fn mask_file(text: &str, secrets: &SecretValues) -> String {
+    if secrets.is_short_value(text) {
+        return MASK.to_owned();
+    }
     let redact = |text: &str| Vec::from_iter(secrets.redacted(text).split('\n').map(mask_setting)).join("\n");
     let may_be_structured = text.contains('\n') || text.starts_with(['{', '[']);
     let parsed = may_be_structured.then(|| parse(text).ok()).flatten().filter(|it| it.is_object() || it.is_array());

@@ -12,13 +12,11 @@ use squall_collections::Order;
 use super::data::{FindingReport, Report};
 use crate::check::Occasion;
 use crate::finding::Severity;
-use crate::harm::Loss;
+use crate::harm::{Loss, limit_for, with_tolerance};
 use crate::rule::{Harm, Proof, Property};
 
 /// The maximum number of further occurrences that a report names.
 pub const MAX_OCCURRENCES: usize = 24;
-/// The accuracy of a predicted time is this, plus a quarter.
-const TOLERANCE: Duration = Duration::from_secs(2);
 
 /// One cause, wherever it occurs.
 pub struct Problem<'a> {
@@ -70,11 +68,6 @@ pub fn problems(report: &Report) -> Vec<Problem<'_>> {
     problems
 }
 
-/// Returns the longest time that cannot be told apart from `time`.
-fn with_tolerance(time: Duration) -> Duration {
-    time + time / 4 + TOLERANCE
-}
-
 /// Returns a sort key. The most important finding sorts first.
 pub fn rank(finding: &FindingReport) -> impl Ord + use<> {
     (finding.severity, finding.rule.has(Property::OftenIntended), finding.impact.harm, Reverse(finding.impact.reach))
@@ -118,6 +111,9 @@ impl<'a> Problem<'a> {
         }
         let mut seen = BTreeSet::from([(self.first.subject(), &self.first.target)]);
         let mut name = |it: &&'a FindingReport| match it.subject() {
+            subject if it.workload.is_none() && it.target != self.first.target && targets[subject].len() > 1 => {
+                format!("{subject} ({})", it.target)
+            }
             subject if it.workload.is_none() || !seen.insert((subject, &it.target)) => {
                 format!("{} {}:{}", it.object, it.file, it.line).trim_start().to_owned()
             }
@@ -167,7 +163,7 @@ impl<'a> Problem<'a> {
                     self.occurrences().filter_map(|it| it.impact.loss).any(|loss| loss.check.occasion() == occasion);
                 if let Some(time) = impact.downtimes.get(&occasion).filter(|_| is_shown) {
                     let limit: &mut u64 = limits.entry(key).or_default();
-                    *limit = with_tolerance(*time).as_secs().next_multiple_of(5).max(*limit);
+                    *limit = limit_for(*time).max(*limit);
                 }
             }
         }

@@ -43,6 +43,7 @@ impl Report {
         if let Some(change) = &mut self.change {
             texts
                 .extend(change.untested.iter_mut().chain(&mut change.existing_gaps).map(|skipped| &mut skipped.reason));
+            texts.extend(change.account.iter_mut().map(|entry| &mut entry.reason));
             texts.extend(change.fixed.iter_mut().chain(&mut change.self_accepted).map(|mention| &mut mention.message));
         }
         texts.extend(self.skipped.iter_mut().map(|skipped| &mut skipped.reason));

@@ -60,9 +60,21 @@ fn verdict_and_new_errors_come_before_everything_else() {
         ],
         ..Report::default()
     };
-    let order = ["FAIL", "origin/main", "Introduced", "new error", "the: patch", "new advice", "old error", "cart"];
+    let order = ["FAIL", "origin/main", "Introduced", "new error", "the: patch", "new advice", "old error"];
     for page in [markdown(&report), html(&report, &[].into())] {
         assert!(order.map(|text| page.find(text).expect(text)).is_sorted(), "{page}");
+    }
+}
+
+#[test]
+fn only_a_complete_test_is_green() {
+    let change = Some(ChangeReport { unchanged: vec!["cart".to_owned()], ..ChangeReport::default() });
+    for (coverage, is_green) in [(Coverage::Complete, true), (Coverage::Partial, false)] {
+        let report = Report { verdict: Verdict::Pass, coverage, change: change.clone(), ..Report::default() };
+        let page = markdown(&report);
+        assert_eq!(page.contains('✅'), is_green);
+        assert!(page.contains("1 unchanged") && !page.contains("cart"), "{page}");
+        assert_eq!(html(&report, &[].into()).contains(r#"class="verdict pass""#), is_green);
     }
 }
 

@@ -1,5 +1,6 @@
 //! The report as SARIF 2.1.0. With this format, a site such as GitHub can show each finding at its line.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
@@ -34,7 +35,10 @@ pub fn sarif(report: &Report, repository: &Repository) -> Value {
         result["partialFingerprints"] = json!({"squall/v1": finding.id});
         result
     };
-    let findings = report.findings.iter().filter(|finding| finding.is_open()).map(finding_result);
+    // A mistake in a file that several targets share needs only one annotation.
+    let mut seen = BTreeSet::new();
+    let open = report.findings.iter().filter(|finding| finding.is_open());
+    let findings = open.filter(|it| it.workload.is_some() || seen.insert(it.headline())).map(finding_result);
     let skipped = report.skipped.iter().map(|skipped| {
         let text = format!("{} was not tested: {}", skipped.what, skipped.reason);
         result(NOT_TESTED, "note", &text, Source { file: &skipped.file, line: skipped.line, target: None }, &files)

@@ -4,10 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_application::Gap;
 use squall_manifest_files::downloads::NOT_CACHED;
+use squall_manifest_files::quoted_input::without_url_credentials;
 use squall_manifest_files::target::{Document, Skipped};
 use squall_manifest_model::Workload;
 use squall_objects::escape::visible;
 
+use super::containers::ran_real_task;
 use super::data::SkippedReport;
 use super::omission::{Omission, merged};
 use super::workload::fatal_finding;
@@ -26,11 +28,11 @@ const NO_CHECK: &str = "no selected check applies to it, or none finished";
 
 /// Converts a skipped item into its entry in the report.
 pub fn skipped_report(skipped: &Skipped) -> SkippedReport {
-    let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
+    let reason = visible(&Vec::from_iter(without_url_credentials(&skipped.reason).split_whitespace()).join(" "));
     SkippedReport {
         file: visible(&skipped.location.file),
         line: skipped.location.line,
-        what: visible(&skipped.what),
+        what: visible(&without_url_credentials(&skipped.what)),
         reason,
     }
 }
@@ -50,6 +52,12 @@ pub fn omission(SkippedReport { file, line, what, reason }: &SkippedReport) -> O
 pub fn describe_skipped(all: &[&Skipped]) -> Vec<String> {
     let omissions = Vec::from_iter(all.iter().map(|skipped| omission(&skipped_report(skipped))));
     merged(&Vec::from_iter(omissions.iter().map(|omission| omission.sentence.clone())), &omissions)
+}
+
+/// Whether a Job has run, although the checks of single workloads skip it.
+pub fn has_run(target: &TargetOutcome, skipped: &Skipped) -> bool {
+    let is_job = skipped.what.split(' ').next().is_some_and(|kind| kind.ends_with("Job"));
+    ran_real_task(&target.model, &skipped.what) || (is_job && target.ran_in_application(&skipped.what))
 }
 
 /// Returns the workloads that were planned but finished no check.

@@ -4,95 +4,120 @@ use std::collections::BTreeSet;
 
 use super::change::needs_no_test;
 use super::containers;
-use super::data::{ChangeReport, FileStatus, FindingStatus, Report, Verdict};
+use super::data::{ChangeReport, Coverage, FindingStatus, Report, Verdict};
 use super::problem::problems;
 use super::row::Row;
 use crate::check::Check;
 use crate::engine::Outcome;
+use crate::finding::Severity;
 use crate::phrases::{count, first_few};
+use crate::verdict::{Account, Conclusion, Entry, conclude};
 
-/// Returns the verdict and the summary sentence for an otherwise complete report.
-pub fn verdict_and_summary(report: &Report, outcome: &Outcome) -> (Verdict, String) {
-    let errors = || report.findings.iter().filter(|finding| finding.fails());
-
-    let with_status = |status| report.findings.iter().filter(|finding| finding.status == status).count();
-    let accepted = with_status(FindingStatus::Known) + with_status(FindingStatus::Ignored);
-    let existing = with_status(FindingStatus::Existing);
-    let rows = || report.workloads.iter().flat_map(|workload| &workload.rows);
-    let (tested, together) = (report.tested(), report.tested_together());
-    let scope = match tested {
-        0 if together > 0 => format!("{} tested as an application", count(together, "workload")),
-        0 => "no workload was tested".to_owned(),
-        _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
-    };
-    let gaps = report.change.as_ref().map_or(0, |change| change.allowed_gaps().len());
-    let (verdict, mut parts) = if errors().next().is_some() {
-        let problems = Vec::from_iter(problems(report).into_iter().filter(|problem| problem.first.fails()));
-        let fixes = problems.iter().filter(|problem| problem.occurrences().all(|it| it.fix.is_some())).count();
-        let fixes = if fixes == 0 { String::new() } else { format!(", {fixes} with a verified fix") };
-        let errors = count(problems.len(), if report.change.is_some() { "new error" } else { "error" });
-        (Verdict::Fail, upgrade_outage(report).into_iter().chain([format!("{errors}{fixes}"), scope]).collect())
-    } else if let Some(warning) = report.warnings.first() {
-        (Verdict::Inconclusive, vec![warning.clone()])
-    } else if let Some(first) = report.change.as_ref().and_then(|change| change.untested.first()) {
-        (
-            Verdict::Inconclusive,
-            vec![format!("a part of the change was not tested ({}: {})", first.what, first.reason), scope],
-        )
-    } else if gaps > 0 {
-        (
-            Verdict::Pass,
-            vec![format!("no new errors, but {} of the change could not be tested", count(gaps, "part")), scope],
-        )
-    } else if let Some(change) = report.change.as_ref().filter(|_| together == 0 && needs_no_test(outcome)) {
-        (Verdict::Pass, vec![change_without_test(report, change, outcome)])
-    } else if tested + together == 0 {
-        let why = match report.skipped.first() {
-            Some(first) => format!("{}: {}", first.what, first.reason),
-            None if !report.workloads.is_empty() => "none of them works".to_owned(),
-            None => "the manifests have no Deployment, StatefulSet or DaemonSet".to_owned(),
+impl Report {
+    /// Adds the verdict, the coverage and the summary sentence to an otherwise complete report.
+    pub(super) fn conclude(&mut self, entries: Vec<Entry>, outcome: &Outcome) {
+        let account = Account {
+            entries,
+            new_errors: outcome.targets.iter().flat_map(|target| &target.findings).filter(|it| it.fails()).count(),
+            doubts: self.warnings.len(),
+            tested_workloads: self.tested() + self.tested_together(),
+            expects_workloads: self.change.is_none() || !needs_no_test(outcome),
         };
-        (Verdict::Inconclusive, vec![format!("{scope} ({why})")])
-    } else {
-        let result = match rows().any(Row::has_losses) {
-            _ if accepted + existing > 0 => "no new errors",
-            true => "no avoidable errors",
-            false => "no errors",
+        let conclusion = conclude(&account, outcome.existing_gaps);
+        self.verdict = match conclusion {
+            Conclusion::Errors => Verdict::Fail,
+            Conclusion::Doubtful | Conclusion::Blocked | Conclusion::NothingTested => Verdict::Inconclusive,
+            Conclusion::PartlyTested | Conclusion::FullyTested => Verdict::Pass,
         };
-        (Verdict::Pass, vec![result.to_owned(), scope])
-    };
-    let removed = report.change.iter().map(|change| &change.removed).filter(|removed| !removed.is_empty());
-    let mut seen = BTreeSet::new();
-    let removed = removed.map(|all| Vec::from_iter(all.iter().filter(|title| seen.insert(*title)).cloned()));
-    parts.extend(removed.map(|removed| format!("the change removes {}", first_few(&removed))));
-    parts.extend(containers::summarize(report));
-    let fixed = report.fixed().len();
-    parts.extend((fixed > 0).then(|| format!("{} fixed", count(fixed, "error"))));
-    let excused = report.change.as_ref().map_or(0, |change| change.self_accepted.len());
-    parts.extend((excused > 0).then(|| format!("the change itself accepts {}", count(excused, "error"))));
+        let without_errors = conclude(&Account { new_errors: 0, ..account }, outcome.existing_gaps);
+        self.coverage = if without_errors == Conclusion::FullyTested { Coverage::Complete } else { Coverage::Partial };
+        self.sentence = [self.ground(conclusion), self.remarks()].concat().join("; ");
+    }
 
-    parts.extend((existing > 0).then(|| count(existing, "existing finding")));
-    parts.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "finding"))));
-    parts.extend((!report.skipped.is_empty()).then(|| format!("{} skipped", report.skipped.len())));
-    (verdict, parts.join("; "))
+    /// Returns the clauses that give the ground of the verdict.
+    fn ground(&self, conclusion: Conclusion) -> Vec<String> {
+        let rows = || self.workloads.iter().flat_map(|workload| &workload.rows);
+        let (tested, together) = (self.tested(), self.tested_together());
+        let scope = match tested {
+            0 if together > 0 => format!("{} tested as an application", count(together, "workload")),
+            0 => "no workload was tested".to_owned(),
+            _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
+        };
+        match (conclusion, &self.change) {
+            (Conclusion::Errors, _) => upgrade_outage(self).into_iter().chain([self.new_errors(), scope]).collect(),
+            (Conclusion::Doubtful, _) => self.warnings.iter().take(1).cloned().collect(),
+            (Conclusion::Blocked, change) => {
+                let first = change.iter().flat_map(|change| change.untested.first());
+                let gap = first.map(|it| format!("a part of the change was not tested ({}: {})", it.what, it.reason));
+                gap.chain([scope]).collect()
+            }
+            (Conclusion::NothingTested, _) => {
+                let why = match self.skipped.first() {
+                    Some(first) => format!("{}: {}", first.what, first.reason),
+                    None if !self.workloads.is_empty() => "none of them works".to_owned(),
+                    None => "the manifests have no Deployment, StatefulSet or DaemonSet".to_owned(),
+                };
+                vec![format!("{scope} ({why})")]
+            }
+            (Conclusion::PartlyTested, Some(change)) => vec![untested_parts(change), scope],
+            (Conclusion::FullyTested, Some(change)) if tested + together == 0 => vec![match &change.ancestors[..] {
+                [] => format!("no workload is affected by the changes since {}", change.from),
+                ancestors => format!("the workloads are as they were in {}", first_few(ancestors)),
+            }],
+            (Conclusion::PartlyTested | Conclusion::FullyTested, _) => {
+                let result = match rows().any(Row::has_losses) {
+                    _ if self.accepted() + self.existing_errors() > 0 => "no new errors",
+                    true => "no avoidable errors",
+                    false => "no errors",
+                };
+                vec![result.to_owned(), scope]
+            }
+        }
+    }
+
+    /// Returns the clauses that follow any verdict.
+    fn remarks(&self) -> Vec<String> {
+        let mut seen = BTreeSet::new();
+        let removed = self.change.iter().flat_map(|change| &change.removed).filter(|title| seen.insert(*title));
+        let removed = Vec::from_iter(removed.cloned());
+        let mut parts =
+            Vec::from_iter((!removed.is_empty()).then(|| format!("the change removes {}", first_few(&removed))));
+        parts.extend(containers::summarize(self));
+        let (fixed, existing, accepted) = (self.fixed().len(), self.existing_errors(), self.accepted());
+        let excused = self.change.as_ref().map_or(0, |change| change.self_accepted.len());
+        parts.extend((fixed > 0).then(|| format!("{} fixed", count(fixed, "error"))));
+        parts.extend((excused > 0).then(|| format!("the change itself accepts {}", count(excused, "error"))));
+        parts.extend((existing > 0).then(|| count(existing, "existing error")));
+        parts.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "finding"))));
+        parts.extend((!self.skipped.is_empty()).then(|| format!("{} skipped", self.skipped.len())));
+        parts
+    }
+
+    fn new_errors(&self) -> String {
+        let problems = Vec::from_iter(problems(self).into_iter().filter(|problem| problem.first.fails()));
+        let errors = count(problems.len(), if self.change.is_some() { "new error" } else { "error" });
+        match problems.iter().filter(|problem| problem.occurrences().all(|it| it.fix.is_some())).count() {
+            0 => errors,
+            fixes => format!("{errors}, {fixes} with a verified fix"),
+        }
+    }
+
+    fn existing_errors(&self) -> usize {
+        self.findings.iter().filter(|it| it.status == FindingStatus::Existing && it.severity == Severity::Error).count()
+    }
+
+    fn accepted(&self) -> usize {
+        self.findings.iter().filter(|it| matches!(it.status, FindingStatus::Known | FindingStatus::Ignored)).count()
+    }
 }
 
-/// Describes a change that needed no workload test. The summary says "no workload is affected" only under two
-/// conditions: no object changed, and every changed file was read.
-fn change_without_test(report: &Report, change: &ChangeReport, outcome: &Outcome) -> String {
-    let has_gaps = outcome.base.as_ref().is_some_and(|base| !base.tolerated.is_empty())
-        || outcome.base.as_ref().is_some_and(|base| !base.is_cluster)
-            && report.files.iter().any(|file| file.status == FileStatus::NotTested);
-    match change.objects.len() {
-        0 if !change.ancestors.is_empty() => {
-            format!("the change restores the objects of {}", first_few(&change.ancestors))
-        }
-        0 if !has_gaps && change.removed.is_empty() => {
-            format!("no workload is affected by the changes since {}", change.from)
-        }
-        0 => format!("no check applies to the changes since {}, which are listed as not tested", change.from),
-        objects => format!("no check applies to the {} changed since {}", count(objects, "object"), change.from),
-    }
+/// Names the untested parts of a change that passes, those with the most serious cause first.
+fn untested_parts(change: &ChangeReport) -> String {
+    let mut seen = BTreeSet::new();
+    let gaps = change.account.iter().filter(|entry| entry.is_gap() && seen.insert(&entry.what));
+    let names = Vec::from_iter(gaps.map(|entry| entry.what.clone()));
+    let verb = if names.len() == 1 { "was" } else { "were" };
+    format!("no new errors, but {} of the change {verb} not tested ({})", count(names.len(), "part"), first_few(&names))
 }
 
 /// Describes the longest outage in the check `upgrade`, among the workloads in which that check found an error.

@@ -151,7 +151,10 @@ impl Case<'_> {
     /// Whether a rollout runs a new pod alongside the old one. Only then can probes and `preStop` hooks prevent all
     /// lost requests.
     pub fn overlaps_during_rollout(&self) -> bool {
-        self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
+        let workload = self.workload;
+        let shares_disk =
+            workload.role == Role::Singleton(Singleton::Disk) && workload.needs_surge() && workload.hang().is_none();
+        self.is_server() || workload.role == Role::Singleton(Singleton::LocalState) || shares_disk
     }
 
     pub fn runs_real_program(&self) -> bool {

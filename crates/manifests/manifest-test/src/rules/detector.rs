@@ -19,7 +19,7 @@ pub enum Detector {
     Application(fn(&Versions<'_>) -> Vec<Failure>),
     /// Looks at one workload and at what the checks showed.
     Workload(fn(&Case<'_>) -> Option<Finding>),
-    /// Looks at one workload, and can report each of its containers.
+    /// Looks at one workload, and can report each of its containers or Services.
     Containers(fn(&Case<'_>) -> Vec<Finding>),
     /// Reports those problems of a workload that no earlier rule explains. The second argument has the findings of the
     /// earlier rules.

@@ -5,4 +5,4 @@ mod helmfile;
 mod run;
 
 pub use helmfile::is_helmfile;
-pub use run::{Generator, NOT_ALLOWED};
+pub use run::{Generator, NEEDS_NETWORK, NOT_ALLOWED};

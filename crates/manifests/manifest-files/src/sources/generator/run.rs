@@ -19,6 +19,9 @@ use crate::target::{Document, Input, Skipped, Target, TargetKind};
 
 /// The message for a command or helmfile that is skipped because `--allow-commands` is missing.
 pub const NOT_ALLOWED: &str = "it can run any program; if you trust the repository, pass --allow-commands";
+/// The end of the message for a helmfile that fails in an offline test.
+pub const NEEDS_NETWORK: &str =
+    "helmfile downloads its charts itself, so --fetch cannot prepare them; remove --offline";
 /// The replacement for a value that differs from run to run. It is valid in a name, in a label, and as base64.
 const FIXED_VALUE: &str = "abcd1234";
 
@@ -59,11 +62,10 @@ impl Generator {
             Err(error) => {
                 let kind = if self.script.is_some() { "the command for" } else { "helmfile" };
                 let what = format!("{kind} {}", paths::display(self.path()));
-                Rendered::Skipped(Skipped {
-                    what,
-                    location: paths::first_line(&self.file),
-                    reason: format!("{error:#}"),
-                })
+                let is_cut_off =
+                    self.script.is_none() && request.boundary.allows_commands && request.boundary.is_offline;
+                let reason = if is_cut_off { format!("{error:#}; {NEEDS_NETWORK}") } else { format!("{error:#}") };
+                Rendered::Skipped(Skipped { what, location: paths::first_line(&self.file), reason })
             }
         }
     }

@@ -28,9 +28,6 @@ pub fn title(reference: &Value) -> String {
 /// Returns what a `HelmRelease` installs, or the reason why it cannot be tested.
 pub fn read(release: &Document, scope: &Scope<'_>) -> Result<Installation, String> {
     let spec = &release.json["spec"];
-    if !items(spec, "/postRenderers").is_empty() {
-        return Err("Squall does not apply its postRenderers; pass the final manifests to `squall test -`".to_owned());
-    }
     let referenced = spec.get("chartRef").map(|reference| find(reference, release, scope)).transpose()?;
     let chart_spec = referenced.map_or(&spec["chart"]["spec"], |source| &source.json["spec"]);
     let chart = match referenced {
@@ -55,6 +52,10 @@ pub fn read(release: &Document, scope: &Scope<'_>) -> Result<Installation, Strin
     };
     for reference in items(spec, "/valuesFrom") {
         add_values_from(reference, find(reference, release, scope).ok(), &mut installation)?;
+    }
+    // This comes last, so that it cannot hide a mistake.
+    if !items(spec, "/postRenderers").is_empty() {
+        return Err("Squall does not apply its postRenderers; pass the final manifests to `squall test -`".to_owned());
     }
     installation.values.extend(spec.get("values").map(|values| Values::Inline(values.to_string())));
     Ok(installation)

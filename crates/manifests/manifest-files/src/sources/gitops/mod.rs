@@ -8,7 +8,7 @@
 //! - `tools` infers the deploy tool of the directories that `build` does not render.
 //! - `application_set` generates `Application` objects.
 //! - `owner` says which objects Flux and Argo CD delete.
-//! - `reach` says where an owner reads and deploys, and `refusals` finds what the tools reject.
+//! - `reach` says where an owner reads and deploys, and `refusals` and `project` find what the tools reject.
 
 mod release;
 
@@ -18,6 +18,7 @@ mod build;
 mod extract;
 mod flux;
 mod owner;
+mod project;
 mod reach;
 mod refusals;
 mod rendering;
@@ -35,6 +36,7 @@ pub use build::{Build, Content};
 pub use extract::releases;
 pub use flux::installed_as;
 pub use owner::OwnerKind;
+pub use project::denials;
 pub use reach::{destination, open_references, own_sources, possible_directories};
 pub use refusals::of_owner as refusal;
 pub use release::{ChartSource, Release, Values, release_name, skipped};

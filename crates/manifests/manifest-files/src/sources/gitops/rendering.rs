@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail, ensure};
 
+use super::flux;
 use super::release::{ChartSource, Installation, Release, Values, scalar, skipped};
 use crate::sources::contents::Contents;
 use crate::sources::entry::Entry;
@@ -64,6 +65,8 @@ async fn render_chart(
             target.assumptions.push(format!("the chart {chart} means version {version}"));
         }
     }
+    // Flux gets the subcharts with code of its own, and not with `helm dependency build`.
+    target.objections.retain(|it| !(flux::is_release(&release.object) && it.location.file.ends_with(helm::LOCK_FILE)));
     if let Input::Chart(input) = &mut target.input {
         input.release_object = Some(release.object.clone());
     }

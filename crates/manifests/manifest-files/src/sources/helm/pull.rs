@@ -2,7 +2,7 @@
 
 use std::fmt::{self, Display};
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use futures_util::FutureExt;
@@ -72,25 +72,20 @@ impl RemoteChart {
             "RemoteChart {{ repository: {source}, name: {name}, version: {version}, is_plain_http: {is_plain_http} }}"
         ));
         let item = Item { title, source: repository.clone(), key, unversioned_key, is_pinned: self.is_pinned() };
-        let download = async {
-            let workspace = Workspace::default();
-            let directory = workspace.directory()?;
-            self.download(arguments, &directory).await?;
-            Ok(fs::read(fs::read_dir(&directory)?.next().context("helm wrote no file")??.path())?)
-        };
-        boundary
-            .downloads
-            .get(item, boundary.is_offline, download.boxed(), |bytes| Contents::of_archive(bytes).map(drop))
-            .await
+        let check = |bytes: &[u8]| Contents::of_archive(bytes).map(drop);
+        boundary.downloads.get(item, boundary.is_offline, &|| self.download(&arguments).boxed(), check).await
     }
 
-    async fn download(&self, arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
-        let Err(error) = pull(arguments, directory).await else { return Ok(()) };
+    async fn download(&self, arguments: &[String]) -> anyhow::Result<Vec<u8>> {
+        let result = pull(arguments).await;
         // Retry with the name that the repository got in `helm repo add`. Given a URL, Helm does not send the
         // credentials stored for that name.
-        let Some(alias) = self.repository_alias().await else { return Err(error) };
-        pull(vec![format!("--version={}", self.version), "--".into(), format!("{alias}/{}", self.name)], directory)
-            .await
+        if result.is_err()
+            && let Some(alias) = self.repository_alias().await
+        {
+            return pull(&[format!("--version={}", self.version), "--".into(), format!("{alias}/{}", self.name)]).await;
+        }
+        result
     }
 
     async fn repository_alias(&self) -> Option<String> {
@@ -129,9 +124,12 @@ impl RemoteChart {
     }
 }
 
-async fn pull(arguments: Vec<String>, directory: &Path) -> anyhow::Result<()> {
-    let command = Invocation::download(Tool::Helm).args(["pull", "--destination"]).arg(directory);
-    command.args(arguments).output().await.map(drop)
+/// Runs `helm pull`, and returns the file that it downloads.
+pub async fn pull(arguments: &[String]) -> anyhow::Result<Vec<u8>> {
+    let workspace = Workspace::default();
+    let directory = workspace.directory()?;
+    Invocation::download(Tool::Helm).args(["pull", "--destination"]).arg(&directory).args(arguments).output().await?;
+    Ok(fs::read(fs::read_dir(&directory)?.next().context("helm wrote no file")??.path())?)
 }
 
 #[cfg(test)]

@@ -10,8 +10,8 @@ use futures_util::future::OptionFuture;
 use super::copy::{CHART_FILE, ChartCopy, definition_file};
 use super::origin::Origins;
 use super::{
-    command, dependencies, extra_values, failure, hooks, next, output, pseudonyms, release, schema, upgrade, version,
-    volatile,
+    command, dependencies, extra_values, failure, hooks, lock, next, output, pseudonyms, release, schema, upgrade,
+    version, volatile,
 };
 use crate::deploy_tool::DeployTool;
 use crate::sources::contents::Contents;
@@ -144,6 +144,7 @@ async fn make_copy(
     let (contents, unknown) = dependencies::read(chart, request).await?;
     let request = request.clone();
     target.unknown = unknown;
+    target.objections.extend(lock::stale(chart, &request.boundary));
     background::run(move || ChartCopy::make(contents, &request, &directory)).await?
 }
 

@@ -11,10 +11,11 @@ use serde_json::json;
 use super::file::FILE_NAMES;
 use crate::boundary::{self, Boundary};
 use crate::downloads::Item;
-use crate::sources::appearance;
+use crate::quoted_input::without_url_credentials;
 use crate::sources::contents::Contents;
 use crate::sources::tool::{Invocation, KUSTOMIZE_COMMANDS, Network, Outcome, Tool};
 use crate::sources::workspace::Workspace;
+use crate::sources::{appearance, helm};
 
 /// A remote entry of `resources`, `bases` or `components`. All fields are untrusted.
 #[derive(Debug, PartialEq, Eq)]
@@ -59,17 +60,17 @@ impl Remote {
         let (item, downloads) = (self.item(), &boundary.downloads);
         match self {
             Self::File(url) => {
-                let bytes = downloads.get(item, boundary.is_offline, download_file(url).boxed(), check_text).await;
+                let bytes = downloads.get(item, boundary.is_offline, &|| download_file(url).boxed(), check_text).await;
                 let mut contents = Contents::default();
                 contents.insert(self.path_in(Path::new("")), &bytes.map_err(Error::msg)?)?;
                 Ok(contents)
             }
             Self::Git { repository, revision, .. } => {
                 ensure!(!revision.starts_with('-'), "its revision starts with a dash");
-                let download = download_revision(repository, revision).boxed();
+                let download = || download_revision(repository, revision).boxed();
                 let bytes =
-                    downloads.get(item, boundary.is_offline, download, |it| Contents::of_archive(it).map(drop)).await;
-                Contents::of_archive(&bytes.map_err(Error::msg)?)
+                    downloads.get(item, boundary.is_offline, &download, |it| Contents::of_archive(it).map(drop)).await;
+                Contents::of_repository(&bytes.map_err(Error::msg)?)
             }
         }
     }
@@ -85,12 +86,11 @@ impl Remote {
     fn item(&self) -> Item {
         match self {
             Self::File(url) => {
-                // The version is a part of the path, so the source ends before the first segment with a digit.
-                let is_fixed =
-                    |(index, segment): &(usize, &str)| *index <= 2 || !segment.contains(|c: char| c.is_ascii_digit());
+                // The version is a part of the path. The source ends before it.
+                let is_fixed = |(index, segment): &(usize, &str)| *index <= 2 || !is_version(segment);
                 let segments = Vec::from_iter(url.split('/').enumerate().take_while(is_fixed).map(|(_, it)| it));
                 Item {
-                    title: format!("the file {url}"),
+                    title: format!("the file {}", without_url_credentials(url)),
                     source: segments.join("/"),
                     key: url.clone(),
                     unversioned_key: None,
@@ -98,7 +98,7 @@ impl Remote {
                 }
             }
             Self::Git { repository, revision, .. } => Item {
-                title: format!("the revision {revision} of {repository}"),
+                title: format!("the revision {revision} of {}", without_url_credentials(repository)),
                 source: repository.clone(),
                 key: format!("git {repository} {revision}"),
                 unversioned_key: None,
@@ -106,6 +106,15 @@ impl Remote {
             },
         }
     }
+}
+
+/// Whether a segment of a path is a commit, or has a version such as `v2` or `release-1.4`. A name such as `k8s-team` is neither:
+/// a source that ended before it would include every other account on the server.
+fn is_version(segment: &str) -> bool {
+    let is_number = |word: &str| word.trim_start_matches('v').split('.').all(|part| part.parse::<u32>().is_ok());
+    let has_dotted_number = segment.split(['-', '_', '+']).any(|word| word.contains('.') && is_number(word));
+    let is_commit = segment.len() >= 7 && segment.chars().all(|c| c.is_ascii_hexdigit());
+    is_number(segment) || has_dotted_number || is_commit
 }
 
 fn check_text(bytes: &[u8]) -> anyhow::Result<()> {
@@ -124,9 +133,9 @@ async fn download_file(url: &str) -> anyhow::Result<Vec<u8>> {
         match command.env("GIT_ALLOW_PROTOCOL", "none").run().await {
             Outcome::NotInstalled => {}
             Outcome::Succeeded(text) => return Ok(text.into_bytes()),
-            Outcome::Failed(message) | Outcome::Aborted(message) => {
-                bail!("{:.300}", message.lines().next().unwrap_or_default())
-            }
+            Outcome::Aborted(message) => bail!(message),
+            // kustomize takes any error status to mean that the URL is a git repository. Helm reports the status.
+            Outcome::Failed(_) => return helm::pull(&["--".to_owned(), url.to_owned()]).await,
         }
     }
     bail!("neither kustomize nor kubectl is installed")

@@ -17,6 +17,7 @@ use super::remote::Remote;
 use super::select::Graph;
 use super::{ksops, partial};
 use crate::boundary::{self, Boundary};
+use crate::quoted_input::without_url_credentials;
 use crate::sources::rendered::Rendered;
 use crate::sources::tool::Outcome;
 use crate::sources::workload::items;
@@ -268,7 +269,7 @@ impl Staging {
     fn leave_out(&mut self, layer: &Layer, what: String, reason: &Error, inputs: &Value) -> &mut UnknownPart {
         self.inputs.outline(&layer.directory).is_partial = true;
         let file: &Path = if self.inputs.boundary.permits(&layer.file) { &layer.file } else { &self.inputs.directory };
-        let reason = format!("{reason:#}");
+        let [what, reason] = [what, format!("{reason:#}")].map(|text| without_url_credentials(&text));
         let reason =
             reason.strip_prefix(&format!("{what} ")).map_or_else(|| reason.clone(), |rest| format!("it {rest}"));
         let skipped = Skipped { what, location: paths::first_line(&paths::shorten(file)), reason };

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, anyhow, ensure};
 
+use super::gaps::obstacle;
 use super::ownership::Consequences;
 use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
@@ -13,6 +14,7 @@ use super::tree::OldTree;
 use super::{lasting_errors, objections, pairs, removals, unknown};
 use crate::base::Breakage;
 use crate::files::FileUse;
+use crate::gap::{Cause, Gap};
 use crate::sources::job::Source;
 use crate::sources::request::{Discovery, Request};
 use crate::sources::version::Version;
@@ -85,23 +87,17 @@ impl Comparison {
     }
 
     async fn finish(mut self, definitions: &Target) -> Discovery {
+        self.base.gaps = self.skipped_files();
         self.assign_tools();
         self.set_unchanged_aside();
-        self.base.tolerated.extend(removals::untested(&self.new, &self.old, &self.tree));
+        self.base.gaps.extend(removals::untested(&self.new, &self.old, &self.tree));
         lasting_errors::set_aside(&mut self.new, &mut self.old, &self.tree);
         Consequences::of(&self.old, &self.new, &self.tree).mark(&mut self.old.targets);
         let lasting = objections::raise(&mut self.new, &mut self.old, &self.twins).await;
-        let old_overlaps: HashSet<String> =
-            surroundings::overlaps(&self.old.targets).into_iter().map(|it| it.what).collect();
-        let is_changed =
-            |it: &Skipped| !old_overlaps.contains(&it.what) || self.tree.has_changed(Path::new(&it.location.file));
-        let overlaps = Vec::from_iter(surroundings::overlaps(&self.new.targets).into_iter().filter(is_changed));
-        let existing = self
-            .existing_gaps()
-            .into_iter()
-            .chain(overlaps.iter().filter(|it| old_overlaps.contains(&it.what)).cloned());
-        self.base.existing_gaps.extend(existing);
-        self.new.skipped.extend(overlaps);
+        self.add_overlaps();
+        self.base.gaps.extend(self.unrendered_targets());
+        let documents = self.new.targets.iter().chain(&self.old.targets).flat_map(|target| &target.documents);
+        let secrets = documents.filter(|document| document.kind() == "Secret").cloned().collect();
         let (new, old) = (&mut self.new, &mut self.old);
         let is_single = |version: &Version| version.targets.len() == 1 && gaps(version).is_empty();
         let is_named_pair = self.tree.export.is_none() && self.base.unchanged.is_empty();
@@ -110,7 +106,7 @@ impl Comparison {
             false => pairing::pair(new, old, |file| self.tree.to_new(Path::new(file))),
         };
         if self.tree.is_revision() {
-            self.base.tolerated.extend(unknown::unrendered_lines(&pairs, &self.tree.workspace).await);
+            self.base.gaps.extend(unknown::unrendered_lines(&pairs, &self.tree.workspace).await);
         }
         pairs::complete(&mut pairs, &self.new, definitions, &self.tree).await;
         for mut pair in pairs {
@@ -120,7 +116,24 @@ impl Comparison {
         self.base.unchanged.sort();
         let unchanged_values = self.base.unchanged.iter().filter_map(|name| self.values.remove(name)).flatten();
         self.base.unchanged_values = unchanged_values.collect();
-        self.new.finish(Some(self.base), self.tree.workspace)
+        Discovery { secrets, ..self.new.finish(Some(self.base), self.tree.workspace) }
+    }
+
+    /// Records a part of the new version that cannot be tested.
+    fn add_gap(&mut self, gap: Gap) {
+        self.new.skipped.extend((gap.cause != Cause::UnknownPart).then(|| gap.skipped.clone()));
+        self.base.gaps.push(gap);
+    }
+
+    /// Reports the objects that one owner defines twice, unless the change leaves them alone.
+    fn add_overlaps(&mut self) {
+        let old: HashSet<String> = surroundings::overlaps(&self.old.targets).into_iter().map(|it| it.what).collect();
+        for skipped in surroundings::overlaps(&self.new.targets) {
+            let is_existing = old.contains(&skipped.what);
+            if !is_existing || self.tree.has_changed(Path::new(&skipped.location.file)) {
+                self.add_gap(obstacle(is_existing).of(skipped));
+            }
+        }
     }
 
     /// Records the unchanged jobs that were not rendered, or that cannot be.
@@ -139,24 +152,20 @@ impl Comparison {
     /// Records which tool deploys each target. Reports each changed `Application` or Flux `Kustomization` that is not
     /// tested.
     fn assign_tools(&mut self) {
-        let untested: HashSet<_> = self.old.assign_tools().into_iter().map(|sync| sync.skipped.what).collect();
+        let before = self.old.assign_tools();
         let old: HashSet<_> = self.old.targets.iter().flat_map(|it| &it.delegated).map(|it| &it.json).collect();
-        let changed = self.new.assign_tools().into_iter().filter(|sync| !old.contains(&sync.object));
-        for skipped in changed.map(|sync| sync.skipped) {
-            self.base.existing_gaps.extend(untested.contains(&skipped.what).then(|| skipped.clone()));
-            self.new.skipped.push(skipped);
+        let changed = Vec::from_iter(self.new.assign_tools().into_iter().filter(|sync| !old.contains(&sync.object)));
+        for skipped in changed.into_iter().map(|sync| sync.skipped) {
+            let mut same = before.iter().map(|sync| &sync.skipped).filter(|old| old.what == skipped.what);
+            self.add_gap(obstacle(same.any(|old| self.has_same_reason(old, &skipped))).of(skipped));
         }
     }
 
-    fn add_result(&mut self, Pair { mut new, previous }: Pair) {
-        for part in new.unknown.iter().filter(|_| !self.twins.contains_key(&new.name)) {
-            let list =
-                if unknown::is_changed(part, &previous) { &mut self.new.skipped } else { &mut self.base.tolerated };
-            list.push(part.skipped.clone());
-            if !matches!(&previous, Previous::Known(old) if old.unknown.len() < new.unknown.len()) {
-                self.base.existing_gaps.push(part.skipped.clone());
-            }
+    fn add_result(&mut self, pair: Pair) {
+        if !self.twins.contains_key(&pair.new.name) {
+            self.unknown_parts(&pair).into_iter().for_each(|gap| self.add_gap(gap));
         }
+        let Pair { mut new, previous } = pair;
         if let Previous::Known(old) = &previous {
             self.add_owner_changes(old, &new);
         }
@@ -202,8 +211,10 @@ impl Comparison {
                 .map_or_else(|| paths::first_line(Path::new(&new.name)), |document| document.location("")),
             reason: format!("the old version cannot be read: {}", self.tree.describe(reason)),
         };
-        self.base.tolerated.push(skipped.clone());
+        self.base.gaps.push(Cause::NoOldVersion.of(skipped.clone()).within(new.environment.as_ref()));
         let is_certain = ![&new.name].into_iter().chain(&new.owners).any(|name| self.old.unrendered.contains_key(name));
-        self.base.broken.insert(new.name.clone(), Breakage { is_certain, skipped: Some(skipped), ancestor: None });
+        self.base
+            .broken
+            .insert(new.name.clone(), Breakage { is_certain, skipped: Some(skipped), ..Breakage::default() });
     }
 }

@@ -26,7 +26,6 @@ static WIDE: LazyLock<Regex> =
 static NAMESPACE: LazyLock<Regex> = LazyLock::new(|| pattern(r#"kind"?: *["']?Namespace"#));
 static ADMISSION: LazyLock<Regex> = LazyLock::new(|| pattern("ValidatingAdmissionPolicy"));
 static DEFINITION: LazyLock<Regex> = LazyLock::new(|| pattern("CustomResourceDefinition"));
-static PODS: LazyLock<Regex> = LazyLock::new(|| pattern("containers|dependencies:"));
 
 /// What the changed targets of one environment have to do with the others.
 #[derive(Default)]
@@ -77,7 +76,7 @@ impl Interest {
             let interest = all.entry(environment.clone()).or_insert_with(|| Self { environment, ..Self::default() });
             let [after, before] = pair.map(|target| {
                 let mut target = target.cloned().unwrap_or_default();
-                operators::add_products(&mut target, &new.settings.operators, &[String::new()].into());
+                operators::add_products(&mut target, &new.settings.operators, &[(String::new(), None)].into());
                 target
             });
             interest.add(&after, &before);
@@ -163,7 +162,7 @@ impl Interest {
             let is_in =
                 |namespaces: &Words<'_>| namespaces.names.contains(job.namespace()) || namespaces.occur_in(print);
             let is_exact = record.environment.is_some() && self.environment.is_some();
-            let lends = is_exact || !matches!(job.source, Source::Chart(_)) || !print.mentions(&PODS);
+            let lends = is_exact || !matches!(job.source, Source::Chart(_)) || !print.may_define_pods();
             let offers = || {
                 print.mentions(&WIDE)
                     || (anchors.occur_in(print) && attached.occur_in(print))

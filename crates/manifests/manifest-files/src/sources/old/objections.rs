@@ -9,11 +9,16 @@ use crate::sources::contents::Contents;
 use crate::sources::identity::have_same_objects;
 use crate::sources::kustomize::OverlayFiles;
 use crate::sources::version::Version;
-use crate::sources::{helm, paths, surroundings};
-use crate::target::{Disposal, Input, Objection, ObjectionKind, Target};
+use crate::sources::{helm, paths, prerequisites};
+use crate::target::{Disposal, Input, Objection, ObjectionKind, Target, may_share_cluster};
 
-/// Adds the objections that compare all changed targets of two versions. Returns the identities of the old objections.
-pub async fn raise(new: &mut Version, old: &mut Version, twins: &HashMap<String, String>) -> HashSet<String> {
+/// The identities of the old version's objections, each with its environment.
+pub type Lasting = Vec<(Option<String>, String)>;
+
+/// Adds the objections that compare all changed targets of two versions. Returns those of the old version.
+pub async fn raise(new: &mut Version, old: &mut Version, twins: &HashMap<String, String>) -> Lasting {
+    prerequisites::check(new, Some(old));
+    prerequisites::check(old, None);
     let old_twins: HashSet<&String> = twins.values().collect();
     let earlier = old.targets.iter().filter(|it| !old_twins.contains(&it.name));
     let selectors =
@@ -29,24 +34,26 @@ pub async fn raise(new: &mut Version, old: &mut Version, twins: &HashMap<String,
             Vec::from_iter(target.build_options.difference(&options).filter_map(|option| new_option(target, option)));
         target.objections.extend(seals.into_iter().chain(options));
     }
-    old.targets.iter_mut().flat_map(|target| target.objections.drain(..)).map(|it| it.identity()).collect()
+    let environments = HashSet::<_>::from_iter(new.records.values().filter_map(|record| record.environment.as_ref()));
+    let mut lasting = Lasting::new();
+    for Target { environment, objections, .. } in &mut old.targets {
+        // An environment that is gone may have been renamed.
+        let environment = environment.as_ref().filter(|name| environments.contains(name));
+        lasting.extend(objections.drain(..).map(|objection| (environment.cloned(), objection.identity())));
+    }
+    lasting
 }
 
-/// Adds the objections to one pair, whose targets have borrowed what they need. Keeps only the new objections.
-pub fn settle(Pair { new, previous }: &mut Pair, version: &Version, lasting: &HashSet<String>) {
-    let unlisted = |target: &Target| {
-        Vec::from_iter(version.undeployed.iter().flat_map(|it| surroundings::unlisted_files(target, &it.documents)))
-    };
-    new.objections.retain(|objection| !lasting.contains(&objection.identity()));
+/// Adds the objections to one pair, whose targets have borrowed what they need. Keeps only those that are new in its environment.
+pub fn settle(Pair { new, previous }: &mut Pair, version: &Version, lasting: &Lasting) {
+    let near = lasting.iter().filter(|(it, _)| may_share_cluster(it.as_ref(), new.environment.as_ref()));
+    new.objections.retain(|objection| near.clone().all(|(_, identity)| *identity != objection.identity()));
     let Previous::Known(old) = previous else {
         return new.objections.iter_mut().for_each(|objection| objection.is_error = false);
     };
     if !have_same_objects(new, old) {
-        // Other rules report an object that the old version has. One that the old pods use without having it exists already.
-        let known: HashSet<String> =
-            surroundings::missing_objects(old).into_keys().chain(old.ids()).map(|id| id.to_string()).collect();
-        let added =
-            unlisted(new).into_iter().filter(|it| !known.contains(&it.object)).chain(unversioned_chart(new, old));
+        let unlisted = version.undeployed.iter().flat_map(|it| it.unlisted.needed_by(new, Some(old)));
+        let added = Vec::from_iter(unlisted.chain(unversioned_chart(new, old)));
         new.objections.extend(added);
     }
 }

@@ -70,7 +70,8 @@ impl Consequences {
         }
         let by_place: HashMap<Place, usize> = before.iter().map(|it| it.object.place()).zip(0..).collect();
         let arrivals = arrivals(&before, &successors, &after);
-        let remaining: HashSet<ObjectId> = new.targets.iter().flat_map(Target::ids).collect();
+        let remaining: HashSet<ObjectId> =
+            new.targets.iter().filter(|it| !it.is_undeployed).flat_map(Target::ids).collect();
         for (owner, successor) in before.iter().zip(&successors).filter_map(|(old, new)| Some((old, &after[(*new)?]))) {
             for (id, member) in &owner.members {
                 result.disposals.remove(&member.place());

@@ -95,10 +95,9 @@ pub fn pair(new: &mut Version, old: &mut Version, to_new: impl Fn(&str) -> PathB
         [&*new, &*old].map(|it| it.records.values().filter_map(|it| it.environment.clone()).collect::<HashSet<_>>());
     // An environment that only one version has may have been renamed.
     let may_move = |from: &Target, to: &Target| {
-        from.environment
-            .as_ref()
-            .zip(to.environment.as_ref())
-            .is_none_or(|(from, to)| from == to || !after.contains(from) || !before.contains(to))
+        let environments = from.environment.as_ref().zip(to.environment.as_ref());
+        from.is_undeployed == to.is_undeployed
+            && environments.is_none_or(|(from, to)| from == to || !after.contains(from) || !before.contains(to))
     };
     let partners = find_partners(&targets, &old.targets, &may_move);
     let mut remaining: Vec<Option<Target>> = old.targets.drain(..).map(Some).collect();
@@ -147,6 +146,7 @@ fn without_documents(target: &Target) -> Target {
         kind: kind.clone(),
         namespace: namespace.clone(),
         tool: *tool,
+        is_undeployed: target.is_undeployed,
         ..Target::default()
     }
 }

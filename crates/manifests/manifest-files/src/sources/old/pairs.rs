@@ -25,11 +25,8 @@ pub async fn complete(pairs: &mut [Pair], version: &Version, definitions: &Targe
         render_upgrade(pair, if is_named { Redeploy::Tested } else { Redeploy::Ignored }, tree).boxed()
     });
     tool::run_concurrently(upgrades.collect()).await;
-    let unrendered =
-        version.unrendered.keys().filter_map(|name| version.records.get(name)).filter(|it| it.found_at.is_none());
-    let unrendered = Vec::from_iter(unrendered.map(|record| record.environment.clone()));
     for pair in pairs.iter_mut() {
-        unknown::spare_moved_objects(pair, &unrendered);
+        unknown::spare_moved_objects(pair);
         removals::reject_empty_chart(pair);
     }
     let operators = &version.settings.operators;

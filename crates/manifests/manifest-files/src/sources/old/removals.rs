@@ -8,6 +8,7 @@ use squall_objects::ObjectId;
 
 use super::pairing::{Pair, Previous, TargetKey};
 use super::tree::OldTree;
+use crate::gap::{Cause, Gap};
 use crate::sources::version::Version;
 use crate::sources::{gitops, helm, paths, workload};
 use crate::target::{Document, Input, ReadError, Skipped};
@@ -31,17 +32,21 @@ pub fn reject_empty_chart(Pair { new, previous }: &mut Pair) {
 }
 
 /// Returns two kinds of untested changes: the removal of an unreadable manifest, and any change to a sync object.
-pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
+pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Gap> {
     let removal = |it: &Skipped| {
         let location = tree.locate(&it.location);
         let reason = format!("the old version cannot be read: {}", tree.describe(&it.reason));
-        Skipped { what: format!("the removal of {}", tree.describe(&it.what)), location, reason }
+        Cause::NoOldVersion.of(Skipped {
+            what: format!("the removal of {}", tree.describe(&it.what)),
+            location,
+            reason,
+        })
     };
     let is_gone = |it: &&Skipped| tree.to_new(Path::new(&it.location.file)).symlink_metadata().is_err();
     let names = new.targets.iter().map(|target| &target.name).chain(new.unrendered.keys());
     let remaining: HashSet<TargetKey> = names.map(|name| TargetKey::of(name)).collect();
     let unrendered = old.unrendered.iter().filter(|(name, _)| !remaining.contains(&TargetKey::of(name)));
-    let mut all: Vec<Skipped> =
+    let mut all: Vec<Gap> =
         unrendered.map(|(_, it)| it).chain(old.skipped.iter().filter(is_gone)).map(removal).collect();
 
     let (before, after) = (syncs(old), syncs(new));
@@ -49,7 +54,7 @@ pub fn untested(new: &Version, old: &Version, tree: &OldTree) -> Vec<Skipped> {
         let location = tree.locate(&document.location(""));
         let reason = "Squall tests the objects in the work tree, not from which revision and when a cluster gets them"
             .to_owned();
-        Skipped { what: format!("{change} {}", document.title()), location, reason }
+        Cause::NoCheck.of(Skipped { what: format!("{change} {}", document.title()), location, reason })
     };
     let reported: BTreeSet<_> = new.skipped.iter().map(|skipped| &skipped.location).collect();
     for (id, document) in

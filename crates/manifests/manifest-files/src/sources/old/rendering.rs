@@ -17,7 +17,7 @@ use crate::sources::request::{Request, Role};
 use crate::sources::rounds::Rounds;
 use crate::sources::version::Version;
 use crate::sources::workspace::Workspace;
-use crate::sources::{paths, undeployed};
+use crate::sources::{paths, prerequisites, undeployed};
 
 /// Both versions. The old [targets](crate::target) are named after the paths that they would have in the new version.
 #[derive(Default)]
@@ -69,7 +69,8 @@ impl Comparison {
             let after = rounds.advance(new, &str::to_owned).await?;
             let due = match (after, before) {
                 (None, None) if new.undeployed.is_none() => {
-                    undeployed::set_aside(&mut [old, new]);
+                    let edits = &tree.edits();
+                    undeployed::set_aside(new, Some(undeployed::Change { old, edits }));
                     continue;
                 }
                 (None, None) => match comparison.affected().await {
@@ -137,6 +138,7 @@ impl Comparison {
             for interest in Interest::of_change(&self.new, &self.old, &self.twins) {
                 due.new.extend(interest.select(&self.new).await);
             }
+            due.new.extend(prerequisites::affected_jobs(&self.new, &self.old));
             due.old.extend(self.old.select(|job, _| due.new.contains(&job.name)));
         }
         (!due.new.is_empty() || !due.old.is_empty()).then_some(due)

@@ -31,7 +31,7 @@ async fn changes(files: &[(&str, &str)]) -> Vec<String> {
     let found = compare(requests, old).await.unwrap();
     let base = found.base.unwrap();
     let unchanged = base.unchanged.iter().map(|name| format!("{name} is unchanged"));
-    let skipped = found.skipped.iter().chain(&base.tolerated).map(|skipped| format!("{} is skipped", skipped.what));
+    let skipped = base.gaps.iter().map(|gap| format!("{} is skipped", gap.skipped.what));
     let lines = found.targets.iter().map(describe).chain(unchanged).chain(skipped);
     lines.map(|line| tree.short(line).replace("new/", "")).collect()
 }

@@ -186,6 +186,17 @@ impl OldTree {
         paths::shorten(&self.counterparts.iter().find_map(in_new).unwrap_or(path))
     }
 
+    /// Returns a function that tells whether the change edits a file of either version. A file that only moves is not edited.
+    pub(super) fn edits(&self) -> impl Fn(&Path) -> bool {
+        let deleted = self.touched.iter().flatten().filter(|file| !file.exists());
+        let deleted: HashSet<String> =
+            deleted.filter_map(|file| self.boundary.text(&self.to_old(file)?).ok()).collect();
+        move |file| {
+            let file = paths::absolute(&self.to_new(file));
+            self.has_changed(&file) && !self.boundary.text(&file).is_ok_and(|text| deleted.contains(&text))
+        }
+    }
+
     /// Rewrites the paths in `requests`, so that they point into the old version.
     #[must_use]
     pub fn relocate(&self, mut requests: Vec<Request>) -> Vec<Request> {

@@ -6,34 +6,29 @@ use std::path::Path;
 use squall_objects::ObjectId;
 
 use super::pairing::{Pair, Previous};
+use crate::gap::{Cause, Gap};
 use crate::sources::workspace::Workspace;
 use crate::sources::{helm, paths};
-use crate::target::{Input, Skipped, Target, UnknownPart, may_share_cluster};
-
-/// The kinds that often move from one target to another.
-const SHARED_KINDS: [&str; 4] = ["ConfigMap", "Secret", "Service", "ServiceAccount"];
+use crate::target::{Input, Target, UnknownPart};
 
 /// Returns whether the change adds or edits an unknown part.
 pub fn is_changed(part: &UnknownPart, previous: &Previous) -> bool {
     !matches!(previous, Previous::Known(old) if old.unknown.iter().any(|it| it.inputs == part.inputs))
 }
 
-/// Drops the old objects that may have moved into something unknown, so that they do not count as deleted. `unrendered` has
-/// the environments of the changed targets that cannot be rendered at all.
-pub fn spare_moved_objects(pair: &mut Pair, unrendered: &[Option<String>]) {
-    let has_own = pair.new.unknown.iter().any(|part| is_changed(part, &pair.previous));
-    let has_neighbor = unrendered.iter().any(|it| may_share_cluster(it.as_ref(), pair.new.environment.as_ref()));
-    if let Previous::Known(old) = &mut pair.previous
-        && (has_own || has_neighbor)
+/// Drops the removed objects of a target that has gained an unknown part, because they may have moved into it. That part is a
+/// new gap, so the change cannot pass. In any other case, an object that is not seen elsewhere counts as deleted.
+pub fn spare_moved_objects(Pair { new, previous }: &mut Pair) {
+    if let Some(Target { documents, namespace, .. }) =
+        previous.known().filter(|old| old.unknown.len() < new.unknown.len())
     {
-        let kept: HashSet<ObjectId> = pair.new.ids().collect();
-        let Target { documents, namespace, .. } = &mut **old;
-        documents.retain(|it| kept.contains(&it.id(namespace)) || !(has_own || SHARED_KINDS.contains(&it.kind())));
+        let kept: HashSet<ObjectId> = new.ids().collect();
+        documents.retain(|it| kept.contains(&it.id(namespace)));
     }
 }
 
 /// Lists the changed template lines that no target renders.
-pub async fn unrendered_lines(pairs: &[Pair], workspace: &Workspace) -> Vec<Skipped> {
+pub async fn unrendered_lines(pairs: &[Pair], workspace: &Workspace) -> Vec<Gap> {
     let mut charts: BTreeMap<&Path, (Option<&Path>, Vec<&Target>)> = BTreeMap::new();
     for Pair { new, previous } in pairs.iter().filter(|pair| pair.new.errors.is_empty()) {
         let Input::Chart(chart) = &new.input else { continue };
@@ -53,5 +48,5 @@ pub async fn unrendered_lines(pairs: &[Pair], workspace: &Workspace) -> Vec<Skip
             vec![paths::skipped("the unused template lines of", path, format!("they cannot be found: {error:#}"))]
         }));
     }
-    all
+    all.into_iter().map(|skipped| Cause::NotRendered.of(skipped)).collect()
 }

@@ -14,6 +14,7 @@ use super::collections::{Collection, Listings};
 use super::{obstacles, quotas};
 use crate::base::Base;
 use crate::deploy_tool::{DeployTool, Program};
+use crate::gap::Cause;
 use crate::operators::Operator;
 use crate::sources::helm;
 use crate::sources::request::Discovery;
@@ -77,7 +78,7 @@ pub async fn attach(found: &mut Discovery, listings: &Listings, operators: &[Ope
     let others =
         live.iter().filter(|(id, _)| !claimed.contains(id) && !id.is("Pod")).map(|(_, object)| as_live(object));
     let offers = Offers::to_everyone(&Target { documents: others.collect(), ..Target::default() });
-    let mut tolerated = Vec::new();
+    let mut gaps = Vec::new();
     for target in &mut found.targets {
         let Some(OtherVersion::Running(running)) = target.other_version.take() else { continue };
         let mut running = Arc::unwrap_or_clone(running);
@@ -85,12 +86,14 @@ pub async fn attach(found: &mut Discovery, listings: &Listings, operators: &[Ope
         if !running.documents.is_empty() {
             offers.lend(&mut running, &target.documents);
         }
-        tolerated.extend(quotas::subtract_others(target, &mut running, &live, listings));
+        gaps.extend(
+            quotas::subtract_others(target, &mut running, &live, listings).into_iter().map(|it| Cause::NotRead.of(it)),
+        );
         target.objections.extend(obstacles::find(target, &running, &live, listings));
         target.other_version = Some(OtherVersion::Running(Arc::new(running)));
     }
-    found.base =
-        Some(Base { name: "the cluster".to_owned(), unchanged, tolerated, is_cluster: true, ..Base::default() });
+    gaps.extend(found.skipped.iter().map(|skipped| Cause::NewObstacle.of(skipped.clone())));
+    found.base = Some(Base { name: "the cluster".to_owned(), unchanged, gaps, is_cluster: true, ..Base::default() });
     Ok(())
 }
 

@@ -1,19 +1,25 @@
 //! Finds the references and the definitions that do not resolve within an environment.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
-use std::path::Path;
+use std::collections::{BTreeMap, HashMap};
 
 use squall_api::core::v1::PodSpec;
 use squall_objects::{ObjectId, Usage, pod_references};
 
-use crate::sources::paths;
 use crate::sources::workload::{self, items};
-use crate::target::{Document, Objection, ObjectionKind, Skipped, Target};
+use crate::target::{Document, Skipped, Target};
 
 /// Returns each object that the pods of a workload cannot start without, and that the target neither has nor borrows.
 pub fn missing_objects(target: &Target) -> BTreeMap<ObjectId, &Document> {
-    let present: HashSet<ObjectId> = target.ids().collect();
-    let mut missing = BTreeMap::new();
+    let mut missing = needed_objects(target);
+    for id in target.ids() {
+        missing.remove(&id);
+    }
+    missing
+}
+
+/// Returns each object that the pods of a workload cannot start without, with that workload.
+pub fn needed_objects(target: &Target) -> BTreeMap<ObjectId, &Document> {
+    let mut all = BTreeMap::new();
     for document in target.own_documents().filter(|it| it.replicas() != Some(0)) {
         let Some(mut spec) = workload::pod_template(document).map(|template| template["spec"].clone()) else {
             continue;
@@ -30,32 +36,9 @@ pub fn missing_objects(target: &Target) -> BTreeMap<ObjectId, &Document> {
             !it.is_optional && !is_implied && !matches!(it.usage, Usage::ImagePull | Usage::Volume { .. })
         });
         let ids = needed.map(|reference| reference.object(document.namespace_or(&target.namespace)));
-        missing.extend(ids.filter(|id| !present.contains(id)).map(|id| (id, document)));
+        all.extend(ids.map(|id| (id, document)));
     }
-    missing
-}
-
-/// Reports the missing objects that a file among the target's own defines, although nothing deploys that file. A Secret in
-/// clear text is left alone, because such a file is usually a sample.
-pub fn unlisted_files(target: &Target, undeployed: &BTreeMap<String, Vec<Document>>) -> Vec<Objection> {
-    if undeployed.is_empty() || target.owners.is_empty() {
-        return Vec::new();
-    }
-    let objections = missing_objects(target).into_iter().filter_map(|(id, user)| {
-        let directory = paths::absolute(Path::new(&user.file)).with_file_name("");
-        let definition = undeployed.get(&id.to_string())?.iter().find(|it| {
-            it.id(&id.namespace) == id
-                && paths::absolute(Path::new(&it.file)).starts_with(&directory)
-                && (!id.is("Secret") || it.written().get("sops").is_some())
-        })?;
-        let message = format!(
-            "nothing deploys this file, so the pods that need {id} cannot start\n\
-             {} needs it. List the file in the kustomization, or move it to a deployed directory.",
-            user.title()
-        );
-        Some(Objection::to(ObjectionKind::NotDeployed, definition, "", message))
-    });
-    objections.collect()
+    all
 }
 
 /// Lists the objects that several parts of one owner define, such as two sources of an `Application`.

@@ -56,10 +56,16 @@ pub fn share(targets: &mut [Target], operators: &[Operator], definitions: &Targe
 
 /// Adds the objects that operators create to the targets of one version.
 pub fn add_products(targets: Vec<&mut Target>, operators: &[Operator]) {
-    let namespaces = targets
-        .iter()
-        .flat_map(|target| workloads(target).map(|it| it.namespace_or(&target.namespace).to_owned()))
-        .collect();
+    let mut namespaces = operators::Namespaces::new();
+    for target in &targets {
+        namespaces.extend(workloads(target).map(|it| (it.namespace_or(&target.namespace).to_owned(), None)));
+    }
+    let definitions = targets.iter().flat_map(|target| &target.documents).filter(|it| it.kind() == "Namespace");
+    for namespace in definitions {
+        if let Some(all) = namespaces.get_mut(namespace.name()) {
+            all.get_or_insert_default().push(namespace.json["metadata"]["labels"].clone());
+        }
+    }
     targets.into_iter().for_each(|target| operators::add_products(target, operators, &namespaces));
 }
 
@@ -70,13 +76,13 @@ impl Offers {
         let mut uses: HashMap<Key, usize> = HashMap::new();
         for (lender, target) in targets.iter().enumerate() {
             offers.lenders.push(Lender { name: target.name.clone(), environment: target.environment.clone() });
-            for document in workloads(target) {
+            for document in workloads(target).filter(|_| !target.is_undeployed) {
                 let namespace = document.namespace_or(&target.namespace).to_owned();
                 offers.workloads.entry(document.title()).or_default().push((lender, namespace));
                 keys::of_pods(document, &target.namespace).for_each(|key| *uses.entry(key).or_default() += 1);
             }
         }
-        for (lender, target) in targets.iter().enumerate() {
+        for (lender, target) in targets.iter().enumerate().filter(|(_, target)| !target.is_undeployed) {
             let own = Vec::from_iter(workloads(target));
             for document in target.documents.iter().filter(|it| it.lender.is_none() || it.creator().is_some()) {
                 if target.tool.is_hook(document) && !is_for_all(document) {

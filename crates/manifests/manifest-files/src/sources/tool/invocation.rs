@@ -15,12 +15,15 @@ use tokio::process::{Child, Command};
 use super::environment::{self, Network, Tool};
 use super::offline;
 use super::process_group::ProcessGroup;
+use crate::downloads::MAX_DOWNLOAD_BYTES;
 use crate::quoted_input::without_quoted_input;
 
 /// The timeout for one run.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum size of a program's output.
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
+/// How often the size of a download is checked.
+const INPUT_CHECK_PERIOD: Duration = Duration::from_millis(20);
 /// The number of charts and kustomizations that are rendered at the same time.
 const CONCURRENT_JOBS: usize = 4;
 
@@ -105,7 +108,7 @@ impl Invocation {
 
     /// Runs the tool to completion. Dropping the future kills the tool and its children.
     pub async fn run(self) -> Outcome {
-        let program = self.tool.name();
+        let (program, is_download) = (self.tool.name(), self.is_download);
         let (mut child, _group) = match self.spawn() {
             Ok(started) => started,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Outcome::NotInstalled,
@@ -113,7 +116,13 @@ impl Invocation {
         };
         let stdout = child.stdout.take();
         let stderr = child.stderr.take();
-        let finished = async { tokio::try_join!(read(stdout), read(stderr), child.wait()) };
+        let watched = child.id().filter(|_| is_download);
+        let finished = async {
+            tokio::select! {
+                result = async { tokio::try_join!(read(stdout), read(stderr), child.wait()) } => result,
+                error = excess_input(watched) => Err(error),
+            }
+        };
         match tokio::time::timeout(TIMEOUT, finished).await {
             Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),
             Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
@@ -156,6 +165,23 @@ async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
+/// Completes once a process has read more than one download may have. Helm and kustomize keep a whole response in memory, so a
+/// limit on files would apply too late. Only Linux has this counter.
+async fn excess_input(process: Option<u32>) -> io::Error {
+    let bytes_read = || {
+        let counters = std::fs::read_to_string(format!("/proc/{}/io", process?)).ok()?;
+        counters.lines().find_map(|line| line.strip_prefix("rchar: ")?.parse::<u64>().ok())
+    };
+    let mut ticks = tokio::time::interval(INPUT_CHECK_PERIOD);
+    while let Some(bytes) = bytes_read() {
+        if bytes > MAX_DOWNLOAD_BYTES {
+            return io::Error::other(format!("the download is larger than {} MiB", MAX_DOWNLOAD_BYTES >> 20));
+        }
+        ticks.tick().await;
+    }
+    std::future::pending().await
+}
+
 #[cfg(target_os = "linux")]
 fn limit_download(child: &Child) -> io::Result<()> {
     use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
@@ -163,9 +189,7 @@ fn limit_download(child: &Child) -> io::Result<()> {
     const MAX_MEMORY_BYTES: u64 = 3 << 30;
 
     let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) else { return Ok(()) };
-    for (resource, bytes) in
-        [(Resource::Fsize, crate::downloads::MAX_DOWNLOAD_BYTES), (Resource::Data, MAX_MEMORY_BYTES)]
-    {
+    for (resource, bytes) in [(Resource::Fsize, MAX_DOWNLOAD_BYTES), (Resource::Data, MAX_MEMORY_BYTES)] {
         let inherited = getrlimit(resource);
         let current = Some(inherited.current.map_or(bytes, |limit| limit.min(bytes)));
         match prlimit(Some(pid), resource, Rlimit { current, ..inherited }) {

@@ -7,6 +7,8 @@ mod rollout;
 
 pub use declaration::RULE;
 
+use std::collections::BTreeMap;
+
 use serde_json::{Value, json};
 use squall_api::duration;
 
@@ -17,17 +19,39 @@ use squall_manifest_files::change::Change;
 use squall_manifest_model::{FaultKind, RouteFault};
 
 pub const DETECTORS: &[Detector] =
-    &[Detector::Target(dangling::backends), Detector::Workload(rollout::http_route), Detector::Workload(route)];
+    &[Detector::Target(dangling::backends), Detector::Workload(rollout::http_route), Detector::Containers(routes)];
 
-/// Reports a route that cannot deliver its requests to one of the workload's Services.
-fn route(case: &Case<'_>) -> Option<Finding> {
-    let faults = &case.workload.edge.as_ref()?.faults;
+/// Reports the routes that cannot deliver their requests to one of the workload's Services. Faults with one remedy share a
+/// finding.
+fn routes(case: &Case<'_>) -> Vec<Finding> {
+    let Some(faults) = case.workload.edge.as_ref().map(|edge| &edge.faults) else { return Vec::new() };
     // A Service may select several workloads. Report each faulty route only for the first affected workload.
     let is_own = |fault: &&RouteFault| {
         let has_it = |index: &&usize| case.model.workloads[**index].edge.iter().any(|edge| edge.faults.contains(fault));
         case.model.services[fault.service].workloads.iter().find(has_it) == Some(&case.index)
     };
-    let fault = faults.iter().min_by_key(|fault| !fault.is_certain).filter(is_own)?;
+    let mut groups: BTreeMap<_, Vec<&RouteFault>> = BTreeMap::new();
+    for fault in faults.iter().filter(is_own) {
+        let remedy = match fault.kind {
+            FaultKind::Port { .. } | FaultKind::Name { .. } => "backend",
+            FaultKind::Grant { .. } => "grant",
+            FaultKind::Refused(_) => "controller",
+            FaultKind::Timeout { .. } => "timeout",
+        };
+        groups.entry((fault.service, remedy)).or_default().push(fault);
+    }
+    let findings = groups.into_values().filter_map(|group| {
+        let first = group.iter().min_by_key(|fault| !fault.is_certain)?;
+        let subjects = group.iter().filter(|fault| fault.is_certain == first.is_certain).flat_map(|fault| {
+            let location = case.model.document(fault.document).location(&fault.pointer);
+            fault.requests.iter().map(move |request| (request.clone(), location.clone()))
+        });
+        Some(Finding { subjects: subjects.collect(), ..route(case, first, faults) })
+    });
+    findings.collect()
+}
+
+fn route(case: &Case<'_>, fault: &RouteFault, faults: &[RouteFault]) -> Finding {
     let service = &case.model.services[fault.service];
     let name = &service.object.name;
     let finding = |field: &str, cause: &str, message: String| {
@@ -56,9 +80,9 @@ fn route(case: &Case<'_>) -> Option<Finding> {
             let assumption = Some("no such ReferenceGrant is defined elsewhere");
             let text = "The Gateway rejects the reference. If the route's namespace may expose this Service, add:";
             let finding = Finding { assumption, ..finding("namespace", "grant", message) };
-            return Some(finding.with_decision(text, vec![Change::Add(reference_grant(case, fault))]));
+            return finding.with_decision(text, vec![Change::Add(reference_grant(case, fault))]);
         }
-        FaultKind::Refused(refusal) => return Some(refused::finding(case, fault, refusal)),
+        FaultKind::Refused(refusal) => return refused::finding(case, fault, refusal),
         FaultKind::Timeout { timeout, needed } => {
             let (timeout, needed) = (duration::format(*timeout), duration::format(*needed));
             let message = format!("the edge gives up after {timeout}, but a request can take {needed}");
@@ -68,10 +92,10 @@ fn route(case: &Case<'_>) -> Option<Finding> {
                  waiting longer for a pod that hangs. If the timeout is set elsewhere, state it as \
                  `edge.requestTimeout` in squall.yaml."
             );
-            return Some(Finding { assumption, ..finding("", "timeout", message) }.with_decision(text, Vec::new()));
+            return Finding { assumption, ..finding("", "timeout", message) }.with_decision(text, Vec::new());
         }
     };
-    Some(with_corrected_backends(case, finding, fault, faults))
+    with_corrected_backends(case, finding, fault, faults)
 }
 
 /// Adds a remedy that corrects the port or the name of the backend `first`. The remedy also corrects the other faulty

@@ -1,8 +1,14 @@
 //! The rule `shared-disk`.
 
+use std::path::Path;
+
 use serde_json::json;
+use squall_api::core::v1::Container;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_files::change::Change;
 use squall_referee::evidence::Blocker;
+use squall_workload::knowledge::State;
+use squall_workload::known_images::{self, repository_name};
 
 use crate::check::Check;
 use crate::finding::Finding;
@@ -36,7 +42,9 @@ pub const DETECTORS: &[Detector] = &[Detector::Workload(shared_disk), Detector::
 fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let hang = workload.hang().filter(|hang| matches!(hang, Hang::DiskInUse | Hang::SeveralPodsOnDisk));
-    let Some((hang, disk)) = hang.zip(workload.contended_disk()) else { return possibly_shared_disk(case) };
+    let Some((hang, disk)) = hang.zip(workload.contended_disk()) else {
+        return two_servers(case).or_else(|| possibly_shared_disk(case));
+    };
     let blocker = if disk.is_for_one_pod { Blocker::Unschedulable } else { Blocker::VolumeInUse };
     let stall = stall(case, Check::Rollout).filter(|obstacle| obstacle.blocker == Some(blocker));
     let claim = describe(disk);
@@ -74,6 +82,52 @@ fn shared_disk(case: &Case<'_>) -> Option<Finding> {
         (false, false) => None,
     };
     Some(Finding { assumption, ..finding }.advice_if(stall.is_none() || may_be_one_node))
+}
+
+/// Reports a well-known database of which two pods run on one data directory. Its lock file cannot protect the data, because
+/// neither server sees the process of the other.
+fn two_servers(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let has_surge = workload.limits().is_some_and(|limits| limits.max_surge > 0) && workload.hang().is_none();
+    if workload.kind != WorkloadKind::Deployment || !(has_surge || workload.replicas > 1) {
+        return None;
+    }
+    let (container, (path, claim)) =
+        workload.pod().containers.iter().find_map(|it| Some((it, shared_data_directory(workload, it)?)))?;
+    if workload.placement.disks.iter().any(|disk| disk.claim == claim && disk.is_for_one_pod) {
+        return None;
+    }
+    let effect = format!("{} servers on the data in {path}, which can corrupt it", repository_name(&container.image));
+    let finding = if workload.replicas > 1 {
+        let message = format!("all replicas mount the claim {claim}, and so run several {effect}");
+        let text = "Run one pod with the strategy Recreate, or a StatefulSet with a claim for each pod.";
+        case.finding(RULE, "/spec/replicas", message, Vec::new()).with_decision(text, Vec::new())
+    } else {
+        let message =
+            format!("a rollout starts the new pod while the old one holds the claim {claim}, and so runs two {effect}");
+        let text = "Stop the old pod first. Each rollout then costs an outage until the new pod is ready.";
+        case.finding(RULE, "/spec/strategy", message, Vec::new()).with_decision(text, vec![stop_old_pod_first(case)])
+    };
+    Some(Finding { harm: Some(Harm::LostData), ..finding }.caused_by("two-servers"))
+}
+
+/// Returns the data directory of a well-known database, and the claim on which it is the same for all pods.
+fn shared_data_directory<'a>(workload: &'a Workload, container: &'a Container) -> Option<(&'a str, &'a str)> {
+    let known = known_images::identify(&container.image).filter(|known| !known.is_guessed())?.value;
+    let data =
+        known.data.first().filter(|_| known.state == Some(State::Store) && known.host_name_override.is_none())?;
+    let arguments = || container.command.iter().chain(&container.args);
+    // Another command may run a client, and an argument may choose another directory.
+    let is_usual = container.command.first().is_none_or(|program| known.is_started_by(program))
+        && !arguments().any(|argument| data.settings.iter().any(|name| argument.contains(name)));
+    let variable = container.env.iter().find(|variable| data.settings.contains(&variable.name));
+    let path = variable.map(|it| it.value.as_str()).or_else(|| data.path.as_ref()?.split("/{").next())?;
+    let mounts = container.volume_mounts.iter().filter(|mount| Path::new(path).starts_with(&mount.mount_path));
+    let mount = mounts.max_by_key(|mount| mount.mount_path.len())?;
+    let volume = workload.pod().volumes.iter().find(|volume| volume.name == mount.name)?;
+    let claim = volume.volume_source.persistent_volume_claim.as_ref()?;
+    let is_shared = !path.contains('$') && mount.sub_path_expr.is_empty() && !mount.read_only;
+    (is_usual && is_shared).then_some((path, claim.claim_name.as_str()))
 }
 
 /// Gives advice if two pods may use a ReadWriteOnce claim at once. This covers the cases that do not get stuck in the
@@ -146,14 +200,20 @@ fn describe(disk: &Disk) -> String {
 }
 
 fn recreate(case: &Case<'_>, finding: Finding) -> Finding {
-    if case.is_applied_server_side() {
-        let text = "Set `maxSurge: 0` and `maxUnavailable: 1`. That stops the old pod first, so each rollout costs an \
-                    outage until the new pod is ready. Server-side apply accepts the strategy Recreate only after a \
-                    release with both fields. A ReadWriteMany volume avoids the outage.";
-        let change = case.set("/spec/strategy/rollingUpdate", json!({"maxSurge": 0, "maxUnavailable": 1}));
-        return finding.with_decision(text, vec![change]);
+    let text = if case.is_applied_server_side() {
+        "Set `maxSurge: 0` and `maxUnavailable: 1`. That stops the old pod first, so each rollout costs an outage until the \
+         new pod is ready. Server-side apply accepts the strategy Recreate only after a release with both fields. A \
+         ReadWriteMany volume avoids the outage."
+    } else {
+        "Use the strategy Recreate, or keep RollingUpdate with `maxUnavailable: 1`. Both stop the old pod first, so each \
+         rollout costs an outage until the new pod is ready. A ReadWriteMany volume avoids that."
+    };
+    finding.with_decision(text, vec![stop_old_pod_first(case)])
+}
+
+fn stop_old_pod_first(case: &Case<'_>) -> Change {
+    match case.is_applied_server_side() {
+        true => case.set("/spec/strategy/rollingUpdate", json!({"maxSurge": 0, "maxUnavailable": 1})),
+        false => case.set("/spec/strategy", json!({"type": "Recreate"})),
     }
-    let text = "Use the strategy Recreate, or keep RollingUpdate with `maxUnavailable: 1`. Both stop the old pod \
-                first, so each rollout costs an outage until the new pod is ready. A ReadWriteMany volume avoids that.";
-    finding.with_decision(text, vec![case.set("/spec/strategy", json!({"type": "Recreate"}))])
 }

@@ -1,6 +1,6 @@
 //! The rule `target-port`.
 
-use squall_api::core::v1::{ContainerPort, ServicePort};
+use squall_api::core::v1::ContainerPort;
 
 use crate::application::old_version;
 use crate::finding::{Finding, Symptom};
@@ -23,7 +23,7 @@ pub const RULE: Rule = Rule(&Declaration {
     ..Declaration::STABLE
 });
 
-pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::Workload(undeclared_port_name)];
+pub const DETECTORS: &[Detector] = &[Detector::Workload(target_port), Detector::Containers(undeclared_port_names)];
 
 const CORRECT_OR_REMOVE: &str = "Correct the name, or remove the port if nothing uses it.";
 
@@ -88,20 +88,20 @@ fn target_port(case: &Case<'_>) -> Option<Finding> {
 
 /// Reports a named `targetPort` that none of the pods declares. Such a Service port has no endpoints. [`target_port`]
 /// handles the port that serves users, and this function handles all others.
-fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
+fn undeclared_port_names(case: &Case<'_>) -> Vec<Finding> {
     let entry = case.workload.entry.as_ref();
     let services = case.workload.services.iter().map(|index| (*index, &case.model.services[*index]));
     // If a Service selects several workloads, report the problem only for the first one.
-    let mut own =
+    let own =
         services.filter(|(_, service)| service.workloads.first() == Some(&case.index) && !service.selects_untested);
-    own.find_map(|(service_index, service)| {
-        let is_entry =
-            |port_index| entry.is_some_and(|entry| entry.service == service_index && entry.port_index == port_index);
-        let is_dangling = |port: &ServicePort| {
-            service.workloads.iter().all(|index| case.model.workloads[*index].resolve_port(&port.target_port).is_none())
-        };
-        let (index, port) =
-            service.spec.ports.iter().enumerate().find(|(index, port)| !is_entry(*index) && is_dangling(port))?;
+    let ports =
+        own.flat_map(|(at, service)| service.spec.ports.iter().enumerate().map(move |port| (at, service, port)));
+    let findings = ports.filter_map(|(service_index, service, (index, port))| {
+        let is_entry = entry.is_some_and(|entry| entry.service == service_index && entry.port_index == index);
+        let has_port = |index: &usize| case.model.workloads[*index].resolve_port(&port.target_port).is_some();
+        if is_entry || service.workloads.iter().any(has_port) {
+            return None;
+        }
         let message =
             format!("port {} has no endpoints: no selected container has a port named {}", port.port, port.target_port);
         let finding = case.finding_in(
@@ -117,5 +117,6 @@ fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
         // In the test of a change, `failed-calls` judges such a port.
         (!may_be_unused || old_version(case.model).is_none())
             .then(|| finding.with_decision(CORRECT_OR_REMOVE, Vec::new()))
-    })
+    });
+    findings.collect()
 }
