@@ -66,7 +66,7 @@ echo 'apps: {web: {onSigterm: immediate}}' >>squall.yaml
 run --only rollout; has 'exit 1' 'error pre-stop'
 
 ## A new image needs no check of a single version
-checks() { result=$(squall test . --base HEAD --offline -o json --skip "$skipped" "$@" | jq -c '[.apps[].rows[].check]'); }
+checks() { result=$(squall test . --base HEAD --offline -o json --skip "$skipped" "$@" | jq -c '[.apps[].rows[].question]'); }
 skipped=never-ready,crash,errors,no-image,slow-start,undo,scale,failover,node-dies,node-lost,zone,drain,rollback
 web; commit; sed -i s/web:1/web:2/ app/web.yaml
 checks; has upgrade; lacks rollout

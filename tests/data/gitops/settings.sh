@@ -98,7 +98,7 @@ run; has mirror/web:v2 other/web:own
 overlay base "$(pod web)"; put sync/a.yaml "$(application a 'path: base')"; commit
 put dev/kustomization.yaml '{resources: [../base], namePrefix: dev-}'
 run; has 'Pod web'; lacks 'Pod dev-web'
-change; has 'nothing deploys it'; lacks 'Pod web'
+change; has 'Pod dev-web' 'dev (without an owner)'; lacks 'Pod web'
 
 ## A fix is confirmed with the settings
 overlay web "$(object apps/v1 Deployment web 'replicas: 2, selector: {matchLabels: {a: b}}, template: {metadata: {labels: {a: b}},

@@ -6,9 +6,13 @@ use serde_json::Value;
 use squall_api::location::{DuplicateKey, SourceLocation};
 use squall_api::manifest;
 use squall_objects::ObjectId;
+use squall_objects::difference::changed_fields;
 
 use crate::deploy_tool::DeployTool;
 use crate::location::Location;
+
+/// A repair with more edits than this counts as a rewrite.
+const MAX_REPAIR_EDITS: usize = 32;
 
 /// One object of the manifests.
 #[derive(Debug, Clone, Default)]
@@ -94,6 +98,30 @@ impl Document {
     #[must_use]
     pub fn written(&self) -> &Value {
         self.symbolic.as_ref().unwrap_or(&self.json)
+    }
+
+    /// Returns this object with only those edits of `new` without which it is not valid. If `new` is a rewrite, returns the
+    /// object as it is.
+    #[must_use]
+    pub fn repaired_by(&self, new: &Self, is_valid: impl Fn(&Self) -> bool) -> Self {
+        let edits = changed_fields(&self.json, &new.json, "");
+        if edits.len() > MAX_REPAIR_EDITS {
+            return self.clone();
+        }
+        edits.iter().fold(Self { json: new.json.clone(), ..self.clone() }, |edited, pointer| {
+            let mut reverted = edited.clone();
+            let (parent, name) = pointer.rsplit_once('/').unwrap_or_default();
+            let name = name.replace("~1", "/").replace("~0", "~");
+            match (reverted.json.pointer_mut(parent), self.json.pointer(pointer)) {
+                (Some(Value::Object(fields)), Some(value)) => drop(fields.insert(name, value.clone())),
+                (Some(Value::Object(fields)), None) => drop(fields.remove(&name)),
+                (Some(list), Some(value)) => {
+                    list.pointer_mut(&format!("/{name}")).into_iter().for_each(|item| item.clone_from(value));
+                }
+                (Some(_), None) | (None, _) => {}
+            }
+            if is_valid(&reverted) { reverted } else { edited }
+        })
     }
 
     /// Returns the change, if any, that makes the object's Flux or Argo CD owner delete the object.

@@ -19,6 +19,7 @@ pub struct Gap {
 /// Why a part of a change is not tested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "GapCause")]
 pub enum Cause {
     /// It cannot be tested, and the old version did not have this obstacle.
     NewObstacle,

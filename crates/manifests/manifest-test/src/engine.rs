@@ -14,7 +14,7 @@ mod measuring;
 mod other_services;
 mod outcome;
 mod precedents;
-mod single_pods;
+pub mod single_pods;
 mod split;
 mod unaltered;
 
@@ -26,7 +26,6 @@ use squall_lab::runner::Backend;
 use squall_manifest_model::{Model, Role, Shutdown};
 
 pub use self::outcome::{Outcome, TargetOutcome};
-pub use self::single_pods::measure_single_pods;
 pub use self::split::select_shard;
 use crate::agreement::Agreement;
 use crate::application::{ApplicationResult, old_version};

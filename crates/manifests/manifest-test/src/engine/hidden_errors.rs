@@ -1,18 +1,13 @@
 //! Finds the errors that the base has too, but cannot show because a cluster refuses one of its objects.
 
-use serde_json::Value;
 use squall_manifest_files::target::{Document, Target};
 use squall_manifest_model::{Context, Model};
-use squall_objects::difference::changed_fields;
 
 use super::TargetOutcome;
 use crate::finding::{Finding, Standing};
 use crate::options::Options;
 use crate::rule::Proof;
 use crate::rules;
-
-/// The maximum number of edits to one refused object that are examined.
-const MAX_EDITS: usize = 32;
 
 /// Marks each error as existing that appears once the refused objects of the base get the least edit that makes them valid.
 pub fn mark(target: &mut TargetOutcome, options: &Options) {
@@ -51,39 +46,16 @@ pub fn mark(target: &mut TargetOutcome, options: &Options) {
 /// Returns the base with only those edits of `new` that its refused objects need.
 fn repaired(base: &Model, new: &Model, context: &Context) -> Model {
     let mut target = base.target.clone();
-    let is_valid = |json: &Value| {
-        let documents = vec![Document { json: json.clone(), ..Document::default() }];
-        let alone = Target { documents, namespace: base.target.namespace.clone(), ..Target::default() };
+    let is_valid = |document: &Document| {
+        let alone =
+            Target { documents: vec![document.clone()], namespace: base.target.namespace.clone(), ..Target::default() };
         Model::new(alone, context).refused.is_empty()
     };
     for &index in &base.refused {
-        let old = base.document(index);
-        let id = old.id(&base.target.namespace);
-        let Some(counterpart) = new.target.documents.iter().find(|it| it.id(&new.target.namespace) == id) else {
-            continue;
-        };
-        let edits = changed_fields(&old.json, &counterpart.json, "");
-        if edits.len() <= MAX_EDITS {
-            target.documents[index].json = edits.iter().fold(counterpart.json.clone(), |json, pointer| {
-                Some(reverted(&json, &old.json, pointer)).filter(is_valid).unwrap_or(json)
-            });
+        let id = base.document(index).id(&base.target.namespace);
+        if let Some(counterpart) = new.target.documents.iter().find(|it| it.id(&new.target.namespace) == id) {
+            target.documents[index] = base.document(index).repaired_by(counterpart, is_valid);
         }
     }
     Model::new(target, context)
-}
-
-/// Returns `json` with the field at `pointer` as it is in `old`.
-fn reverted(json: &Value, old: &Value, pointer: &str) -> Value {
-    let mut json = json.clone();
-    let (parent, name) = pointer.rsplit_once('/').unwrap_or_default();
-    let name = name.replace("~1", "/").replace("~0", "~");
-    match (json.pointer_mut(parent), old.pointer(pointer)) {
-        (Some(Value::Object(fields)), Some(value)) => drop(fields.insert(name, value.clone())),
-        (Some(Value::Object(fields)), None) => drop(fields.remove(&name)),
-        (Some(list), Some(value)) => {
-            list.pointer_mut(&format!("/{name}")).into_iter().for_each(|item| item.clone_from(value));
-        }
-        (Some(_), None) | (None, _) => {}
-    }
-    json
 }
