@@ -61,7 +61,8 @@ fn unsatisfied_dependencies(version: &Version, old: Option<&Version>) -> Vec<(us
     // Another repository may define what this one does not.
     let is_complete = !may_lack_owners(version) && version.records.values().all(|it| it.unresolved.is_empty());
     let may_be_unrendered = |name: &str| {
-        let prints = version.jobs.iter().filter_map(|job| version.records.get(&job.name)?.print.as_ref());
+        let jobs = version.jobs.iter().map(|job| &job.name).chain(version.unrendered.keys());
+        let prints = jobs.filter_map(|job| version.records.get(job)?.print.as_ref());
         prints.filter(|print| print.may_define_releases()).any(|print| print.names(name))
     };
     let mut found = Vec::new();

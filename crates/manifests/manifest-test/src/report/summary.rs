@@ -66,7 +66,7 @@ impl Report {
             }],
             (Conclusion::PartlyTested | Conclusion::FullyTested, _) => {
                 let result = match rows().any(Row::has_losses) {
-                    _ if self.accepted() + self.existing_errors() > 0 => "no new errors",
+                    _ if self.change.is_some() || self.accepted() > 0 => "no new errors",
                     true => "no avoidable errors",
                     false => "no errors",
                 };
