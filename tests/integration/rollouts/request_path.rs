@@ -1,5 +1,5 @@
 //! Breaks one link of a request's path at a time. `squall why` must name that link in the cluster, `squall test` must
-//! name it in the files, and the first fix must restore the requests.
+//! name it in the files, and the first fix must restore the requests. A fix for a rollout must keep them.
 
 use serde_json::Value;
 
@@ -89,5 +89,28 @@ async fn broken_link_is_named_by_why_and_by_test() {
     {
         let output = shop.ctl.run(&format!("why {args}")).await.unwrap();
         assert!(output.code == 1 && output.stderr.contains(error), "{output:?}");
+    }
+}
+
+#[tokio::test]
+async fn fix_is_verified_only_if_requests_succeed() {
+    let shop = Shop::with_nodes(1).await;
+    let serving_on = |port: u16| {
+        format!("containers: [{{name: app, image: 'shop/web:{port}', ports: [{{name: http, containerPort: {port}}}]}}]")
+    };
+    shop.deploy("Deployment", "", &serving_on(8080)).await;
+    shop.run("rollout status deploy/web").await;
+    shop.deploy("Deployment", "paused: true", &serving_on(9090)).await;
+    // The target port fits both revisions, neither revision, or only the old one.
+    for (target_port, expected) in [
+        ("http", "Fix (verified in a simulation): resume"),
+        ("7070", "the rollout completed, but requests to service/web would still fail"),
+        ("8080", "do not resume the rollout yet: 100% of the requests to service/web would fail"),
+    ] {
+        let spec = format!("spec: {{selector: {{app: web}}, ports: [{{port: 80, targetPort: {target_port}}}]}}");
+        shop.apply("v1", "Service", "web", &spec).await;
+        let output = shop.ctl.wait_for_text("why deploy/web -n shop", expected).await.unwrap();
+        assert_eq!(output.contains("(verified"), target_port == "http", "{output}");
+        assert_eq!(output.contains("rollout resume deployment"), target_port != "8080", "{output}");
     }
 }

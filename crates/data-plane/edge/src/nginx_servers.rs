@@ -18,7 +18,7 @@ pub struct Servers(BTreeMap<String, String>);
 impl Servers {
     pub fn of(ingresses: &[&Value]) -> Self {
         let mut names = BTreeMap::new();
-        for ingress in ingresses.iter().filter(|ingress| !routes::is_canary(ingress)) {
+        for ingress in ingresses {
             names.extend(hosts(ingress).map(|host| (host.to_owned(), host.to_owned())));
             if let Some(host) = hosts(ingress).next() {
                 // A host takes precedence over an alias of the same name.

@@ -13,6 +13,7 @@ mod helm;
 mod images;
 mod listing;
 mod masking;
+mod query;
 mod reader;
 mod reason;
 mod remedy;

@@ -10,9 +10,10 @@ use squall_collections::Order;
 
 use crate::finding::Log;
 use crate::masking::{folded, masked};
+use crate::query::{LogSpan, Query};
 use crate::remedy::Target;
 use crate::root_cause::RECENT_SECONDS;
-use crate::snapshot::{LogSpan, Query, Response, ServedKind, Snapshot, Unread};
+use crate::snapshot::{Response, ServedKind, Snapshot, Unread};
 use crate::text::printable;
 
 const MAX_CONCURRENT_REQUESTS: usize = 16;

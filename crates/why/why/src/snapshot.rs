@@ -19,6 +19,7 @@ use squall_network_policy::Policy;
 
 use crate::finding::Log;
 use crate::listing::Listing;
+use crate::query::Query;
 use crate::remedy::Target;
 use crate::walk::Walk;
 
@@ -54,26 +55,6 @@ pub struct Unread {
     pub what: String,
     /// The error.
     pub reason: String,
-}
-
-/// A read from a cluster.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Query {
-    List { kind: Kind, namespace: String, labels: String, fields: String },
-    Get(Target),
-    Log { pod: Target, container: String, span: LogSpan },
-    CustomKinds,
-}
-
-/// The part of a container's output to read.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum LogSpan {
-    /// The end of the current run.
-    Current,
-    /// The end of the run before the last restart.
-    Previous,
-    /// The last minutes of the current run.
-    Recent,
 }
 
 /// The response to a [`Query`].
@@ -389,27 +370,6 @@ impl Snapshot {
     fn listing(&self, kind: Kind, namespace: &str, query: Query) -> Option<&Listing> {
         let whole = |namespace| self.responses.get(&Query::list(kind, namespace, "", ""))?.listing();
         whole(namespace).or_else(|| whole("")).or_else(|| self.lookup(query)?.listing())
-    }
-}
-
-impl Query {
-    pub fn list(kind: Kind, namespace: &str, labels: &str, fields: &str) -> Self {
-        Self::List { kind, namespace: namespace.to_owned(), labels: labels.to_owned(), fields: fields.to_owned() }
-    }
-
-    /// Returns whether the response would contain `object`.
-    pub fn selects(&self, object: &Object) -> bool {
-        match self {
-            Self::List { kind, namespace, labels, fields } => {
-                let has_field = |(field, value)| object.selectable(field).is_some_and(|actual| actual == value);
-                object.kind() == *kind
-                    && (namespace.is_empty() || *namespace == object.meta().namespace)
-                    && Selector::parse(labels).is_ok_and(|selector| selector.matches(&object.meta().labels))
-                    && fields.split_once('=').is_none_or(has_field)
-            }
-            Self::Get(target) => *target == object.into(),
-            Self::Log { .. } | Self::CustomKinds => false,
-        }
     }
 }
 

@@ -4,8 +4,9 @@ use squall_api::core::v1::{ContainerStateTerminated, ContainerStatus, Node, Pod}
 use squall_api::kinds::{is_pod_ready, pod_condition};
 
 use crate::finding::Log;
+use crate::query::{LogSpan, Query};
 use crate::remedy::Target;
-use crate::snapshot::{LogSpan, Query, Response, Snapshot};
+use crate::snapshot::{Response, Snapshot};
 
 /// A container counts as recovered once its current run is this much longer than the run that crashed.
 const RECOVERY_SECONDS: i64 = 30;

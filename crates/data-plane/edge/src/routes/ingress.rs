@@ -72,10 +72,6 @@ pub fn aliases(ingress: &Value) -> impl Iterator<Item = String> {
     nginx(ingress, "server-alias").into_iter().flat_map(|list| list.split(',')).map(|it| it.trim().to_ascii_lowercase())
 }
 
-pub fn is_canary(ingress: &Value) -> bool {
-    nginx(ingress, "canary") == Some("true")
-}
-
 fn pattern(entry: &Value, syntax: Syntax) -> Pattern {
     let path = stated(entry, "/path").unwrap_or("/");
     match (text(entry, "/pathType"), path.strip_suffix('*')) {
@@ -191,7 +187,7 @@ fn with_timeout(rule: Rule, ingress: &Value) -> Rule {
 
 /// A canary rule matches the requests that its header selects. The table adds its weight to the main rule.
 fn with_canary(mut rule: Rule, ingress: &Value) -> Rule {
-    if !is_canary(ingress) {
+    if nginx(ingress, "canary") != Some("true") {
         return rule;
     }
     let count = |name| nginx(ingress, name).and_then(|count| count.parse::<u32>().ok());

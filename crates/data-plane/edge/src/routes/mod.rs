@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 pub(crate) use filter::Filter;
+pub(crate) use ingress::aliases;
 pub use ingress::uses_regex;
-pub(crate) use ingress::{aliases, is_canary};
 pub(crate) use rule::Request;
 pub use rule::{Backend, BackendPort, Canary, RouteKind, Rule};
 

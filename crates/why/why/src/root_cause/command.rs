@@ -6,7 +6,8 @@ use std::collections::BTreeSet;
 use squall_api::core::v1::{Container, Pod};
 use squall_api::kinds::pod_spec::is_sidecar;
 use squall_objects::ObjectId;
-use squall_workload::script::{Script, UNKNOWN};
+use squall_sim_shell::tools::is_server;
+use squall_workload::script::{Command, Script, UNKNOWN};
 use squall_workload::settings::{ARGUMENT, Objects, Settings};
 use squall_workload::site::Site;
 
@@ -40,6 +41,17 @@ impl Line {
     /// Whether it retries a command, or runs one that is named for waiting.
     pub fn waits(&self) -> bool {
         self.script.programs().any(|it| it.is_retried || it.words.iter().any(|word| mentions(word, &["wait"])))
+    }
+
+    /// Whether it runs nothing but common utilities, such as `sleep`, and none of them accepts connections.
+    pub fn serves_nothing(&self) -> bool {
+        let is_utility = |it: &Command| match it.name() {
+            "sleep" => true,
+            // Its subcommands `proxy` and `port-forward` listen.
+            "kubectl" => false,
+            _ => it.is_standard() && !is_server(&it.words),
+        };
+        !self.script.is_partial && self.script.programs().all(is_utility)
     }
 
     /// Returns the text with the values of its variables. It is searched for names like a line of a log.

@@ -12,8 +12,7 @@ use squall_api::{Kind, Object};
 use squall_endpoints::backends::{self, Backend};
 use squall_endpoints::{SERVICE_NAME_LABEL, members};
 
-use super::lease;
-use super::staleness::CHECK_CONTROLLER;
+use super::lease::{self, CHECK_CONTROLLER};
 use crate::finding::Finding;
 use crate::reason::Reason;
 use crate::remedy::Target;

@@ -9,6 +9,8 @@ use crate::finding::Finding;
 use crate::reason::Reason;
 use crate::snapshot::{Snapshot, typed};
 
+/// The advice for an outdated status.
+pub const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
 /// The default duration of the Lease. A Squall cluster may have a shorter one, which a busy machine can miss.
 const MIN_DURATION_SECONDS: i64 = 15;
 /// A standby controller-manager takes over within about 17 seconds. After this long, there is none.

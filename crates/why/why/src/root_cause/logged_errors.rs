@@ -12,9 +12,10 @@ use squall_workload::service_ports::running_containers;
 
 use super::time_limits::RECENT_SECONDS;
 use crate::finding::{Finding, Log};
+use crate::query::LogSpan;
 use crate::reason::Reason;
 use crate::remedy::Target;
-use crate::snapshot::{LogSpan, Snapshot};
+use crate::snapshot::Snapshot;
 use crate::status;
 use crate::text::{counted, trimmed};
 

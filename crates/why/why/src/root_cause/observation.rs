@@ -8,7 +8,7 @@ use squall_collections::Order;
 use super::time_limits::RECENT_SECONDS;
 use super::wait::{self, MAX_FOLLOWED};
 use super::workload::{self, Workload};
-use super::{conditions, connection, flux, gitops, graph, lease, operator, output, pod, reference};
+use super::{conditions, connection, flux, gitops, graph, lease, operator, output, pod, reference, route_table};
 use crate::finding::{Finding, Link, Outlook};
 use crate::reason::Reason;
 use crate::remedy::Target;
@@ -43,6 +43,10 @@ pub fn extend(snapshot: &Snapshot, object: &Object, finding: Finding) -> Finding
         };
     }
     let warning = (!has_reliable_status(object.kind())).then(|| reference::last_warning(snapshot, object)).flatten();
+    // The controller-manager writes the endpoints of a Service, and the status of these other kinds.
+    let is_managed = matches!(object.kind().info().kind, "Service" | "CronJob" | "PodDisruptionBudget")
+        || route_table::is_route(object.kind());
+    let finding = finding.also(is_managed.then(|| lease::expired(snapshot, [])).flatten());
     if !object.kind().is_custom() {
         return finding.also(warning);
     }

@@ -7,10 +7,11 @@ use squall_api::kinds::{OneKind, is_pod_active, is_pod_ready};
 use squall_api::patch::PatchType;
 use squall_api::policy::v1::PodDisruptionBudget;
 
+use super::lease::{self, CHECK_CONTROLLER};
 use super::reference::{self, is_remote};
 use super::wait::{self, MAX_FOLLOWED};
 use super::workload::{Controller, Workload, count};
-use super::{conditions, flux, lease, pod};
+use super::{conditions, flux, pod};
 use crate::finding::{Finding, Outlook};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
@@ -20,7 +21,6 @@ use crate::walk::Need;
 
 /// In a status, these phrases mean that the object waits for another object.
 const WAITS: [&str; 6] = ["not ready", "notready", "waiting", "not found", "in progress", "health check"];
-pub const CHECK_CONTROLLER: &str = "if this lasts, check that the controller-manager runs, and restart it";
 
 /// Diagnoses a workload whose status says that it is complete, although it has too few ready pods.
 pub fn of_workload(snapshot: &Snapshot, object: &Object) -> Option<Finding> {

@@ -10,7 +10,7 @@ use squall_workload::service_ports;
 
 use super::endpoints::Receiver;
 use super::workload::{containers, top_workload};
-use super::{probe, program, service};
+use super::{command, probe, program, service};
 use crate::finding::{Finding, Log};
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
@@ -37,8 +37,19 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, receiv
     if probed.any(|port| service_ports::resolve(&pod.spec, &port) == Some(number)) {
         return None;
     }
-    let declared = || containers(&pod.spec).flat_map(|it| &it.ports).map(|it| it.container_port);
-    let has_other_ports = service_ports::owner(&pod.spec, number).is_none() && declared().next().is_some();
+    let problem = |Sign { text, is_certain }| {
+        let message = format!("forwards port {} to port {number}, but {} {text}", port.port, Target::of(pod));
+        Finding::stuck(Reason::Service, Target::of(service), message).only_if(is_certain)
+    };
+    // Without a `command`, the arguments go to the entrypoint of the image, which is unknown.
+    let mut running = service_ports::running_containers(&pod.spec).peekable();
+    if running.peek().is_some()
+        && running.all(|it| !it.command.is_empty() && command::Line::read(pod, it).serves_nothing())
+    {
+        let text = "has a command that starts no server".to_owned();
+        return Some(problem(Sign { text, is_certain: true }).advise("restore the command of the app"));
+    }
+    let has_other_ports = service_ports::owner(&pod.spec, number).is_none() && declared(pod).next().is_some();
     let is_unknown = has_other_ports && !is_in_settings(snapshot, pod, number);
     let unused = is_unknown.then(|| service::unused_port(snapshot, pod));
     let meant = unused.and_then(|unused| unused.or_else(|| target_of_twin(snapshot, port, pod)));
@@ -50,10 +61,6 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, receiv
     if listeners.iter().any(|(listened, line)| *listened == number && !is_local(line)) {
         return None;
     }
-    let problem = |Sign { text, is_certain }| {
-        let message = format!("forwards port {} to port {number}, but {} {text}", port.port, Target::of(pod));
-        Finding::stuck(Reason::Service, Target::of(service), message).only_if(is_certain)
-    };
     let by_settings = against_settings(snapshot, receiver, is_logged);
     let is_moved = by_settings.as_ref().is_some_and(|sign| sign.is_certain);
     if is_logged(number) {
@@ -62,7 +69,7 @@ pub fn closed(snapshot: &Snapshot, service: &Service, port: &ServicePort, receiv
     }
     let Some(meant) = meant else {
         let by_ports = (is_unknown && !is_operational_port(&port.name))
-            .then(|| format!("declares only {}", listed(declared(), " and ")));
+            .then(|| format!("declares only {}", listed(declared(pod), " and ")));
         let logged = listeners.first().filter(|_| pod.spec.containers.len() == 1);
         let by_log = logged.map(|(other, _)| format!("logs that it listens on port {other}"));
         let sign = by_settings.or(by_ports.or(by_log).map(|text| Sign { text, is_certain: false }))?;
@@ -83,7 +90,9 @@ fn against_settings(snapshot: &Snapshot, receiver: Receiver<'_>, is_logged: impl
     let Receiver { pod, port: number } = receiver;
     let ports = (!snapshot.is_survey()).then(|| program::ports(snapshot, pod, number))??;
     let is_closed = !ports.preceding.is_empty() && !ports.listening.contains(&number);
-    let other = ports.configured.first().copied().filter(|_| !is_in_settings(snapshot, pod, number));
+    // A setting for a declared port says nothing about the other ports of the pod.
+    let other = ports.configured.iter().copied().find(|other| declared(pod).all(|port| port != *other));
+    let other = other.filter(|_| !is_in_settings(snapshot, pod, number));
     let text = match other {
         Some(other) => format!("is configured to listen on port {other}"),
         None if is_closed => "does not listen there, judging by the changes since its preceding revision".to_owned(),
@@ -91,6 +100,10 @@ fn against_settings(snapshot: &Snapshot, receiver: Receiver<'_>, is_logged: impl
     };
     let is_confirmed = ports.preceding.contains(&number) || ports.listening.iter().copied().any(&is_logged);
     Some(Sign { text, is_certain: (is_closed && is_confirmed) || other.is_some_and(is_logged) })
+}
+
+fn declared(pod: &Pod) -> impl Iterator<Item = i32> {
+    containers(&pod.spec).flat_map(|container| &container.ports).map(|port| port.container_port)
 }
 
 /// Finds a UDP or SCTP port of a Service that leads to a TCP port. Manifests often omit the protocol of a container's

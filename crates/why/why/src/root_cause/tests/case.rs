@@ -4,8 +4,9 @@ use serde_json::{Value, json};
 use squall_api::kinds::CustomName;
 use squall_api::{Kind, Object, manifest};
 
+use crate::query::{LogSpan, Query};
 use crate::root_cause::{endpoints, service};
-use crate::snapshot::{LogSpan, Query, Response, ServedKind, Snapshot, as_pod, as_service};
+use crate::snapshot::{Response, ServedKind, Snapshot, as_pod, as_service};
 use crate::text::{items, string};
 use crate::walk::{Need, Requests};
 use crate::{Diagnosis, Log, Target, Unread, Url};

@@ -849,6 +849,10 @@ cases:
   pod: *ready-pod
 - {name: setting for another port, custom: *to-8080, both: &port-9090 {container: {ports: *http, args: [--port=9090]}}}
 - {name: setting for another port that the log confirms, custom: *to-8080, both: *port-9090, oldPod: *logging, log: Listening on port 9090}
+- {name: setting for another declared port, custom: *to-8080, both: {container: {ports: [{containerPort: 8080}, {containerPort: 9090}], args: [--port=9090]}}}
+- {name: command that only sleeps, custom: *to-8080, both: {container: {ports: *http, command: [sleep, "9999"]}}}
+- {name: script that only follows a file, custom: *to-8080, both: {container: {ports: *http, command: [sh, -c, "echo up; tail -f /dev/null"]}}}
+- {name: script that serves with a utility, custom: *to-8080, both: {container: {ports: *http, command: [sh, -c, "while true; do echo hi | nc -l -p 8080; done"]}}}
 - name: one revision with a blocked call
   custom: *front
   old: *serving
@@ -921,6 +925,7 @@ cases:
   workload: *rolled-out
   objects: [&expired {kind: Lease, metadata: {name: kube-controller-manager, namespace: kube-system}, spec: &renewed {renewTime: "2026-01-01T00:11:00.000000Z"}}]
 - {name: Lease that only a fast clock expires, workload: *rolled-out, objects: [*expired, {kind: Lease, metadata: {name: a, namespace: kube-node-lease}, spec: *renewed}]}
+- {name: working Service under an expired Lease, custom: *front, both: *serving, objects: [*expired]}
 - name: endpoint of a deleted pod
   custom: *front
   both: *serving

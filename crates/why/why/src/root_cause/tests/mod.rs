@@ -9,7 +9,8 @@ use squall_api::Object;
 use squall_api::field::Errors;
 use squall_api::patch::Patch;
 
-use crate::snapshot::{Query, as_pod};
+use crate::query::Query;
+use crate::snapshot::as_pod;
 use crate::{Action, FinalState, Target};
 use case::Case;
 
