@@ -105,15 +105,12 @@ class Cluster:
 
     def run(self, scenario: Scenario) -> Run:
         """Deploy a scenario, perform its steps under load, and remove it."""
-        if not (self.directory / "state").exists():
-            self._call("up", str(TOOLS))
-            for tag in TAGS:
-                self._call("image", f"{REPOSITORY}:{tag}", str(APP.parent), "/app", tag)
+        self.up()
         self._perform(Apply(scenario.objects))
         if not self._perform(rolled_out(scenario.workload)):
-            message = f"{scenario.name}: the first version did not start\n{self._kubectl('describe pods')}"
+            message = f"{scenario.name}: the first version did not start\n{self.kubectl('describe pods')}"
             raise RuntimeError(message)
-        address = self._kubectl("get service web -o jsonpath={.spec.clusterIP}")
+        address = self.kubectl("get service web -o jsonpath={.spec.clusterIP}")
         with ExitStack() as stack:
             # The shell ends a watch when its input is closed.
             script = 'kubectl get --raw "$0?watch=true&resourceVersion=0" & cat; kill $!'
@@ -133,6 +130,21 @@ class Cluster:
         failures = [at - start for at, succeeded in (json.loads(line) for _, line in requests) if not succeeded]
         return summarize(writes, failures, end, complete=all(results))
 
+    def up(self) -> None:
+        """Start the cluster with the app's images, unless it runs."""
+        if not (self.directory / "state").exists():
+            self._call("up", str(TOOLS))
+            for tag in TAGS:
+                self._call("image", f"{REPOSITORY}:{tag}", str(APP.parent), "/app", tag)
+
+    def execute(self, *command: str) -> str:
+        """Run a command beside the control plane, or on the node that its first word names. Return its output."""
+        return self._call("exec", *command)
+
+    def kubectl(self, line: str) -> str:
+        """Run kubectl, and return its output."""
+        return self.execute("kubectl", *shlex.split(line))
+
     def down(self) -> None:
         """Stop the cluster, if it runs."""
         self._call("down")
@@ -142,9 +154,9 @@ class Cluster:
         match step:
             case Apply(objects):
                 self.manifest.write_text(as_file(objects))
-                self._kubectl(f"apply -f {self.manifest}")
+                self.kubectl(f"apply -f {self.manifest}")
             case Command(line):
-                self._kubectl(line)
+                self.kubectl(line)
             case Sleep(seconds):
                 time.sleep(seconds)
             case Await(line, seconds):
@@ -165,14 +177,14 @@ class Cluster:
             time.sleep(0.1)
 
     def _clean_up(self) -> None:
-        self._kubectl(f"delete -f {self.manifest}")
-        while self._kubectl("get pods -o name"):
-            self._kubectl("delete pods --all --now --timeout=60s")
-        self._kubectl(f"uncordon {CLIENT} {VICTIM}")
-        self._kubectl("wait nodes --all --for=condition=Ready --timeout=60s")
-        while self._kubectl("get nodes -o jsonpath={..taints}"):
+        self.kubectl(f"delete -f {self.manifest}")
+        while self.kubectl("get pods -o name"):
+            self.kubectl("delete pods --all --now --timeout=60s")
+        self.kubectl(f"uncordon {CLIENT} {VICTIM}")
+        self.kubectl("wait nodes --all --for=condition=Ready --timeout=60s")
+        while self.kubectl("get nodes -o jsonpath={..taints}"):
             time.sleep(1)
-        self._kubectl("delete --raw /api/v1/namespaces/default/events")
+        self.kubectl("delete --raw /api/v1/namespaces/default/events")
 
     @contextmanager
     def _lines(self, *command: str) -> Iterator[list[tuple[float, str]]]:
@@ -192,9 +204,6 @@ class Cluster:
                 reader.join()
         if child.returncode:
             raise subprocess.CalledProcessError(child.returncode, command)
-
-    def _kubectl(self, line: str) -> str:
-        return self._call("exec", "kubectl", *shlex.split(line))
 
     def _call(self, verb: str, *args: str) -> str:
         return subprocess.run(self._command(verb, *args), stdout=subprocess.PIPE, text=True, check=True).stdout

@@ -1,6 +1,6 @@
 // A small HTTP server that behaves as an entry of Squall's image catalog says, and a load generator for it.
 //
-//	app TAG                   serves as the JSON in the variable IMAGE_<TAG> describes
+//	app TAG                   serves as the JSON in the variable IMAGE_<TAG> describes; PORT overrides its port
 //	app load ADDRESS RATE     sends requests until its input is closed, and prints one line for each
 package main
 
@@ -34,7 +34,7 @@ type behavior struct {
 	Shutdown                                        string
 	Port, ExitCode                                  int
 	FailAfterRequests                               *int64
-	SparesProbes                                    bool
+	SparesProbes, LogsPort                          bool
 	ForwardsTo                                      []struct{ Port int }
 	requests                                        atomic.Int64
 }
@@ -80,6 +80,9 @@ func serve(b *behavior) {
 		signal.Notify(stop, syscall.SIGTERM)
 	}
 	server := &http.Server{Addr: fmt.Sprint(":", b.Port), Handler: b}
+	if b.LogsPort {
+		log.Print("listening on ", server.Addr)
+	}
 	go func() {
 		if err := server.ListenAndServe(); err != http.ErrServerClosed {
 			log.Fatal(err)
@@ -124,6 +127,9 @@ func main() {
 	case len(os.Args) == 2:
 		var b behavior
 		check(json.Unmarshal([]byte(os.Getenv("IMAGE_"+os.Args[1])), &b))
+		if port, err := strconv.Atoi(os.Getenv("PORT")); err == nil {
+			b.Port = port
+		}
 		serve(&b)
 	default:
 		log.Fatal("usage: app TAG | app load ADDRESS RATE")
