@@ -39,6 +39,10 @@ class Cluster(Programs):
         titles = (f"{kind} {item['metadata']['name']}" for kind, items in lists.items() for item in items)
         return sorted(title for title in titles if "sh.helm.release" not in title)
 
+    def connect(self) -> HTTPSConnection:
+        """Return a connection as the admin."""
+        return HTTPSConnection("127.0.0.1", self._port, context=self._context, timeout=60)
+
     def _is_ready(self) -> bool:
         try:
             return bool(self._call("GET", "/api/v1/namespaces/default"))
@@ -47,7 +51,7 @@ class Cluster(Programs):
 
     def _call(self, method: str, path: str, body: object = None) -> dict[str, Any]:
         """Return the response, which is empty if the object does not exist."""
-        connection = HTTPSConnection("127.0.0.1", self._port, context=self._context, timeout=60)
+        connection = self.connect()
         headers = {"Content-Type": "application/merge-patch+json"} if body else {}
         connection.request(method, path, json.dumps(body) if body else None, headers)
         response = connection.getresponse()

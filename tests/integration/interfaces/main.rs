@@ -25,6 +25,7 @@ mod patches;
 mod readme;
 mod single_binary;
 mod streams;
+mod swept_programs;
 mod tokens;
 mod ui;
 mod unprivileged_user;

@@ -155,7 +155,11 @@ impl Finding {
         else {
             return self.detail.clone();
         };
-        let left = (!left.is_empty()).then(|| format!("Left after the second run: {}.", left.join("; ")));
+        let left = match left.join("; ") {
+            text if text.is_empty() => None,
+            text if self.detail.ends_with(&text) => Some("A second run leaves the same.".to_owned()),
+            text => Some(format!("Left after a second run: {text}.")),
+        };
         let error = error.as_ref().map(|error| format!("The second run: {error}"));
         Vec::from_iter([self.detail.clone()].into_iter().chain(left).chain(error)).join("\n")
     }

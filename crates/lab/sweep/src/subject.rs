@@ -100,10 +100,11 @@ impl Manifests {
         Ok(Self { objects: objects.collect::<anyhow::Result<Vec<_>>>()?.concat(), ..Self::default() })
     }
 
-    /// Returns the first namespace that the objects name.
+    /// Returns the namespace of the update: `fallback` if an object is in it, or else the first that the objects name.
     #[must_use]
-    pub fn namespace(&self) -> Option<&str> {
-        self.objects.iter().map(|object| manifest::meta(object, "namespace")).find(|name| !name.is_empty())
+    pub fn namespace<'a>(&'a self, fallback: &'a str) -> &'a str {
+        let names = self.objects.iter().map(|object| manifest::meta(object, "namespace"));
+        names.filter(|name| !name.is_empty()).min_by_key(|name| *name != fallback).unwrap_or(fallback)
     }
 }
 

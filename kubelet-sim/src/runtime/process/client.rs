@@ -42,6 +42,7 @@ const LISTEN_BACKLOG: u32 = 128;
 
 /// Runs the program, and returns its exit code.
 pub fn run_client(flags: &ClientFlags) -> anyhow::Result<u8> {
+    rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
     squall_server::raise_soft_file_limit().context("raising the limit on open files")?;
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(run(flags))
 }

@@ -24,6 +24,10 @@ async fn only_rolling_update_is_left_half_done_and_a_cell_can_be_repeated() {
     let last_write = steps.iter().rposition(|step| step["text"].as_str().unwrap().starts_with("client")).unwrap();
     assert!(last_write > 10 && by_client[..last_write].iter().all(|outcome| *outcome == "halfDone"), "{map}");
     assert_eq!(by_client[last_write], "finished");
+    assert!((0..last_write).all(|step| map["updates"][0]["cells"][step]["secondRun"]["result"] == "repaired"), "{map}");
+    let worst =
+        "`rolling-update` needs a second run if the client is killed between the write of replicationcontroller/";
+    assert!(map["summary"][0].as_str().unwrap().starts_with(worst), "{map}");
     assert!(
         by_controller.len() > 10 && by_controller.iter().all(|outcome| ["finished", "noEffect"].contains(outcome)),
         "{map}"
@@ -73,6 +77,94 @@ async fn manifests_are_swept_unless_the_update_fails_by_itself() {
     ] {
         let error = run(&workdir, "sweep", args, 2).await;
         assert!(error.to_string().contains(problem), "{args}: {error}");
+    }
+}
+
+#[tokio::test]
+async fn killed_client_runs_no_further_command_and_only_chosen_results_fail() {
+    let workdir = Workdir::new();
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/blue-green");
+    let scenario = format!(
+        r#"{{name: n, title: t, cluster: {{lean: true}}, arms: [{{name: switch, steps: [
+            ctl: apply -f {example}/blue.yaml, await: settled, load: {{service: web, rate: 10}},
+            ctl: create -f {example}/green.yaml, ctl: rollout status deployment web-green,
+            ctl: 'patch service web -p ''{{"spec": {{"selector": {{"color": "green"}}}}}}''',
+            ctl: delete deployment web-blue]}}]}}"#
+    );
+    std::fs::write(workdir.path().join("switch.yaml"), scenario).unwrap();
+    let map = run(&workdir, "sweep", "switch.yaml --fault kill-client --sample 6 --results map.json", 3).await;
+    let cells = map["updates"][0]["cells"].as_array().unwrap();
+    assert!(cells.iter().all(|cell| cell["failedRequests"] == 0), "{map}");
+    let first = cells.iter().find(|cell| cell["outcome"] == "halfDone").unwrap();
+    assert_eq!(first["secondRun"]["result"], "needsPerson");
+    assert!(first["secondRun"]["error"].as_str().unwrap().contains("already exists"), "{first}");
+    assert!(first["secondRun"]["left"].to_string().contains("Deployment switch/web-blue is left over"), "{first}");
+    for (results, code) in [("lost-requests,two-leaders", 0), ("needs-person", 3), ("half-done", 3)] {
+        run(&workdir, "merge", &format!("map.json --fail-on {results}"), code).await;
+    }
+}
+
+#[tokio::test]
+async fn loss_that_a_fault_causes_without_any_update_is_set_apart() {
+    let workdir = Workdir::new();
+    let args =
+        "--arm deployment --quick --fault kill-node --fault kill-kubelet --fail-on added-loss --results map.json";
+    let map = run(&workdir, "sweep", args, 0).await;
+    assert!(map["updates"][0]["withoutUpdate"]["kill-node"].as_u64().unwrap() > 0, "{map}");
+    assert_eq!(outcomes(&map["updates"][0]).len(), 4);
+    let output = workdir.ctl.run("chaos merge map.json").await.unwrap();
+    assert_eq!(output.code, 3);
+    for text in ["o at each step tried", "without any update", "--quick tries"] {
+        assert!(output.stdout.replace('\n', " ").contains(text), "{text}: {output:?}");
+    }
+}
+
+#[tokio::test]
+async fn manifests_get_the_stand_ins_of_a_test_in_both_versions() {
+    let workdir = Workdir::new();
+    let manifests = |kind: &str, tag: &str, strategy: &str| {
+        format!(
+            r#"
+{{apiVersion: v1, kind: Service, metadata: {{name: other, namespace: data}}, spec: {{selector: {{app: other}}, ports: [port: 80]}}}}
+---
+{{apiVersion: v1, kind: Service, metadata: {{name: web}}, spec: {{selector: {{app: web}}, ports: [{{port: 80, targetPort: 9000}}]}}}}
+---
+{kind}
+metadata: {{name: web}}
+spec:
+  replicas: 2
+  {strategy}
+  selector: {{matchLabels: {{app: web}}}}
+  template:
+    metadata: {{labels: {{app: web}}}}
+    spec:
+      nodeSelector: {{pool: apps}}
+      priorityClassName: high
+      initContainers: [{{name: wait, image: busybox, command: [sh, -c, "until nc -z db 5432; do sleep 1; done"]}}]
+      containers:
+      - name: app
+        image: example/web:{tag}
+        envFrom: [secretRef: {{name: elsewhere}}]
+        readinessProbe: {{exec: {{command: [cat, /tmp/ready]}}}}
+"#
+        )
+    };
+    for (kind, strategy) in [
+        ("apiVersion: apps/v1\nkind: Deployment", ""),
+        ("apiVersion: argoproj.io/v1alpha1\nkind: Rollout", "strategy: {canary: {steps: [setWeight: 50, pause: {}]}}"),
+    ] {
+        for tag in ["v1", "v2"] {
+            std::fs::write(workdir.path().join(format!("{tag}.yaml")), manifests(kind, tag, strategy)).unwrap();
+        }
+        // Without a preStop hook, `squall test` reports lost requests too.
+        let map = run(&workdir, "sweep", "-f v1.yaml --fault lose-response --sample 1 -- apply -f v2.yaml", 3).await;
+        let grid = &map["updates"][0];
+        assert_eq!(
+            (&grid["service"], &grid["withoutFaults"]["outcome"]),
+            (&"web".into(), &"lostRequests".into()),
+            "{map}"
+        );
+        assert_eq!(grid["steps"].to_string().matches("DELETE pods").count(), 2, "{map}");
     }
 }
 

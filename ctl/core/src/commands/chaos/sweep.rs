@@ -130,7 +130,8 @@ async fn measure_usual_losses(map: &mut Map, sweeper: &Sweeper) {
         match loss {
             Ok(loss) => drop(grid.without_update.insert(name.clone(), loss)),
             Err(error) => {
-                grid.limits.push(sweeper.secrets.mask(&format!("{name} did not run without the update: {error:#}")))
+                let text = format!("{name} did not run without the update: {error:#}");
+                grid.limits.push(sweeper.secrets.mask(&text));
             }
         }
     }

@@ -70,7 +70,7 @@ async fn subject(args: &SweepArgs, namespace: Option<&str>) -> Result<Subject, F
     let install = args.install.as_deref().map(step_of_line).transpose()?;
     let has_program = install.iter().chain([&command]).any(|step| matches!(step, Step::Program(_)));
     Ok(Subject {
-        namespace: namespace.or(manifests.namespace()).unwrap_or(fallback).to_owned(),
+        namespace: namespace.unwrap_or_else(|| manifests.namespace(fallback)).to_owned(),
         timeout: args.timeout.unwrap_or(if has_program { PROGRAM_TIMEOUT } else { COMMAND_TIMEOUT }),
         dir: std::env::current_dir().context("finding the working directory")?,
         manifests,
