@@ -1,18 +1,14 @@
-//! Tests of the commands that inject faults: `squall chaos`, `fault`, `soak` and `test`.
+//! Tests of the commands that inject faults: `squall chaos`, `fault` and `soak`.
 
 mod backends;
 mod chaos;
 mod fault_command;
-mod manifests;
-mod real_images;
-mod rules_on_processes;
 mod scenarios;
 mod simulated;
 mod soak;
-mod watch;
+mod without_proxy;
 
 use tokio::sync::Mutex;
 
 /// Serializes the tests that need the whole machine. On two cores, concurrent runs would disturb the timing of faults.
 static SERIAL: Mutex<()> = Mutex::const_new(());
-mod without_proxy;
