@@ -12,7 +12,7 @@ use std::process::ExitCode;
 use squall_ctl_core::Extension;
 
 /// What this crate adds to [`squall_ctl_core`].
-pub const EXTENSION: Extension = Extension {
+const EXTENSION: Extension = Extension {
     add_arguments: cli::add_arguments,
     run_tool: |name, global, matches| Box::pin(commands::run(name, global, matches)),
     connect: squall_remote::connect,
@@ -25,6 +25,5 @@ pub fn main() -> ExitCode {
     if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::EnvtestBinary::from_arg0) {
         return program.main();
     }
-    EXTENSION.install();
-    squall_ctl_core::main()
+    squall_ctl_core::main(Some(&EXTENSION))
 }

@@ -2,13 +2,8 @@
 
 use std::process::ExitCode;
 
-fn main() -> ExitCode {
-    squall_lite::main(squall_ctl::main, simulator)
-}
+use squall_lite::Build;
 
-/// Hosts a simulation, whose scenario may have the step `application`.
-fn simulator() -> ExitCode {
-    squall_ctl::EXTENSION.install();
-    squall_application::install_driver();
-    squall_lite::simulator()
+fn main() -> ExitCode {
+    squall_lite::main(Build { cli: squall_ctl::main, application_driver: Some(squall_application::DRIVER) })
 }

@@ -48,6 +48,12 @@ impl crate::hosts::Joined {
 
 impl crate::Cluster {
     #[doc(hidden)]
+    #[deprecated(note = "renamed to `fault_client`")]
+    pub fn switch(&self, member: MemberName) -> anyhow::Result<squall_server::faults::FaultClient> {
+        self.fault_client(member)
+    }
+
+    #[doc(hidden)]
     #[deprecated(note = "renamed to `dir`")]
     pub fn folder(&self) -> &Path {
         self.dir()

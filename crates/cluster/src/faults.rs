@@ -17,7 +17,7 @@ use crate::programs::own_name;
 
 impl Cluster {
     /// Returns a client for injecting faults into a member.
-    pub fn switch(&self, member: MemberName) -> anyhow::Result<FaultClient> {
+    pub fn fault_client(&self, member: MemberName) -> anyhow::Result<FaultClient> {
         ensure!(
             !self.dir.is_in_multi_node(member),
             "{member} shares a process with other nodes; break {MULTI_NODE}, or create the cluster with --processes"
@@ -29,14 +29,14 @@ impl Cluster {
     /// can only partition whole nodes.
     pub fn links(&self) -> anyhow::Result<FaultClient> {
         if self.options().crowd {
-            return self.switch(MULTI_NODE);
+            return self.fault_client(MULTI_NODE);
         }
         ensure!(
             self.options().links,
             "this cluster has no link proxy; create a cluster that has one with \"{} cluster up --links\"",
             own_name()
         );
-        self.switch(LINKS)
+        self.fault_client(LINKS)
     }
 
     /// Returns an admin kubeconfig entry that connects through the link proxy as `client-{index}`, so that faults can

@@ -20,7 +20,8 @@ pub enum Role {
     Runtime,
     /// Manages the pods of a node.
     Kubelet,
-    /// The multi-node kubelet, which runs the runtimes and kubelets of all nodes.
+    /// The multi-node kubelet, which runs the runtimes and kubelets of all nodes. Clusters store its old name,
+    /// "crowd", in their directories and certificates.
     Crowd,
 }
 

@@ -16,7 +16,7 @@ pub struct Options {
     pub controller_managers: usize,
     /// The number of nodes: 0 to 192, or up to 8,000 if they share a process.
     pub nodes: usize,
-    /// Whether all nodes share one process, the multi-node kubelet.
+    /// Whether all nodes share one process, the multi-node kubelet ([`Role::Crowd`](crate::Role::Crowd)).
     #[serde(default)]
     pub crowd: bool,
     /// The timing profile.

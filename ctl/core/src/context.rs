@@ -15,7 +15,6 @@ use squall_server::ports;
 use tokio::sync::OnceCell;
 
 use crate::cli::{Global, Intent, not_in_this_build};
-use crate::extension::Extension;
 use crate::failure::Failure;
 use crate::kinds::Kinds;
 use crate::output::line_error;
@@ -233,7 +232,7 @@ fn rest_connection(global: &Global, target: &Target) -> anyhow::Result<Arc<dyn C
     if let Some(address) = address.filter(|_| target.is_squall()) {
         target.cluster.server = Some(format!("https://{}", ports::locate(address)));
     }
-    (Extension::installed().ok_or_else(missing)?.connect)(&target, request_timeout(global), warnings)
+    (global.extension.ok_or_else(missing)?.connect)(&target, request_timeout(global), warnings)
 }
 
 /// Returns the kubeconfig of a Squall cluster. `--server` replaces its list of apiservers.

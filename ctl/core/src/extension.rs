@@ -1,7 +1,7 @@
 //! What the full command line adds to this crate. `squall-lite` runs without it.
 
 use std::path::PathBuf;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::ArgMatches;
@@ -9,10 +9,8 @@ use futures_util::future::LocalBoxFuture;
 use squall_kubeconfig::{Connection, Target, Warnings};
 use squall_sweep::subject::Manifests;
 
-use crate::cli::{Global, define_tools};
+use crate::cli::Global;
 use crate::failure::Failure;
-
-static INSTALLED: OnceLock<Extension> = OnceLock::new();
 
 /// Runs the tool with this name.
 type RunTool = for<'a> fn(&'a str, &'a Global, &'a ArgMatches) -> LocalBoxFuture<'a, Result<(), Failure>>;
@@ -22,6 +20,7 @@ type Connect = fn(&Target, Option<Duration>, Warnings) -> anyhow::Result<Arc<dyn
 type LoadManifests = for<'a> fn(&'a [PathBuf], &'a str) -> LocalBoxFuture<'a, Result<Manifests, Failure>>;
 
 /// The entry points of the code that a local cluster does not need.
+#[derive(Debug)]
 pub struct Extension {
     /// Adds its arguments to the command of a tool, such as `test`.
     pub add_arguments: fn(clap::Command) -> clap::Command,
@@ -30,16 +29,4 @@ pub struct Extension {
     pub connect: Connect,
     /// The loader of `test`, for a sweep.
     pub load_manifests: LoadManifests,
-}
-
-impl Extension {
-    /// Extends the command line of this process. Call this before the command line is parsed.
-    pub fn install(self) {
-        define_tools(self.add_arguments);
-        INSTALLED.get_or_init(|| self);
-    }
-
-    pub(crate) fn installed() -> Option<&'static Self> {
-        INSTALLED.get()
-    }
 }

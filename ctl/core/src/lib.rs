@@ -40,7 +40,7 @@ const WORKER_THREADS: usize = 3;
 
 /// Parses the command line and runs the command. Messages use the name by which the binary was invoked.
 #[must_use]
-pub fn main() -> ExitCode {
+pub fn main(extension: Option<&'static Extension>) -> ExitCode {
     // A minimal container may have no temporary directory. If the directory cannot be created, the code that needs it
     // reports the error later.
     drop(std::fs::create_dir_all(std::env::temp_dir()));
@@ -50,9 +50,9 @@ pub fn main() -> ExitCode {
     {
         output::line_error(&format!("warning: raising the limit on open files: {error:#}; raise it with ulimit -n"));
     }
-    let cli = match Cli::from_args(std::env::args_os().collect()) {
+    let cli = match Cli::from_args_with(std::env::args_os().collect(), extension) {
         Ok(cli) => cli,
-        Err(error) => return report_usage(error).into(),
+        Err(error) => return report_usage(error, extension).into(),
     };
     // These commands use several threads. In `chaos`, fault injection must not delay the clients and recorders. In `ui`
     // and `watch`, polling the cluster must not delay the display.
@@ -70,10 +70,10 @@ pub fn main() -> ExitCode {
 }
 
 /// Reports a command line that clap rejects, and returns the exit code.
-fn report_usage(error: clap::Error) -> u8 {
+fn report_usage(error: clap::Error, extension: Option<&Extension>) -> u8 {
     let args = squall_platform::process::args();
     let args: Vec<String> = args.iter().skip(1).map(|arg| arg.to_string_lossy().into_owned()).collect();
-    output::report_usage(&cli::with_hint(error, &args))
+    output::report_usage(&cli::with_hint(error, &args, extension))
 }
 
 /// Reports the failure of a command, if any, and returns the exit code.

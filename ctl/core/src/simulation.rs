@@ -24,7 +24,7 @@ pub fn simulated() -> LocalBoxFuture<'static, u8> {
         let matches = PARSER.with_borrow_mut(|parser| cli::get_matches(parser, process::args()));
         let cli = match matches.and_then(|matches| Cli::from_matches(&matches)) {
             Ok(cli) => cli,
-            Err(error) => return crate::report_usage(error),
+            Err(error) => return crate::report_usage(error, None),
         };
         let Some(process) = sim::current() else { return output::report(&Failure::error("this is not a simulation")) };
         if !can_be_simulated(&cli.command) {

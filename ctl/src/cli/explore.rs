@@ -73,8 +73,8 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "NUMBER")]
     pub plans: Option<usize>,
     /// Stop starting new fault plans after this long
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub time: Option<Duration>,
+    #[arg(long, alias = "time", value_name = "DURATION", value_parser = duration::parse)]
+    pub time_limit: Option<Duration>,
     /// Report each finding without looking for fewer steps that reproduce it
     #[arg(long)]
     pub no_shrink: bool,

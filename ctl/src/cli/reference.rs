@@ -5,10 +5,10 @@
 
 use std::path::Path;
 
-use clap::{Arg, ArgAction, Command, CommandFactory};
+use clap::{Arg, ArgAction, Command};
 use expect_test::expect_file;
 use squall_cluster::own_name;
-use squall_ctl_core::cli::{Cli, hide_unused_flags};
+use squall_ctl_core::cli::{definition, hide_unused_flags};
 
 const INTRODUCTION: &str = "\
 <!-- Generated from ctl/core/src/cli and ctl/src/cli. To update: UPDATE_EXPECT=1 cargo test --lib cli_reference -->
@@ -33,8 +33,7 @@ fn markdown_is_escaped_outside_code_spans() {
 }
 
 fn page() -> String {
-    crate::EXTENSION.install();
-    let mut root = hide_unused_flags(Cli::command());
+    let mut root = hide_unused_flags(definition(Some(&crate::EXTENSION)));
     root.build();
     let globals: Vec<&Arg> = root.get_arguments().filter(|arg| arg.is_global_set() && is_listed(arg)).collect();
     let mut blocks = vec![INTRODUCTION.to_owned(), subcommand_table(&root, own_name())];

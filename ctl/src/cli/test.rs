@@ -110,7 +110,7 @@ pub struct TestArgs {
     pub watch: bool,
 
     /// Simulate only one share of the targets, like 2/4, and store the results instead of giving a verdict
-    #[arg(long, value_name = "I/N", requires = "results", conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = WITH_VERDICT, help_heading = SHARDS)]
+    #[arg(long, value_name = "INDEX/TOTAL", requires = "results", conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = WITH_VERDICT, help_heading = SHARDS)]
     pub shard: Option<Shard>,
     /// Directory outside the project in which --shard stores its results
     #[arg(long, value_name = "DIR", requires = "shard", help_heading = SHARDS)]

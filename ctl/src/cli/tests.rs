@@ -8,8 +8,7 @@ use squall_cluster::{Programs, own_name};
 
 /// Returns the definition of all commands.
 pub fn command() -> Command {
-    crate::EXTENSION.install();
-    squall_ctl_core::cli::command()
+    squall_ctl_core::cli::command(Some(&crate::EXTENSION))
 }
 
 #[test]

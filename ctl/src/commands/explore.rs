@@ -55,7 +55,7 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
         shrinks: !args.no_shrink && args.plan.is_empty(),
         shard: args.shard,
         max_plans: args.plans,
-        time_budget: args.time,
+        time_budget: args.time_limit,
         cancel: Default::default(),
         command: reproduce_command(global, &args),
     };

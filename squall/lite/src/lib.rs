@@ -12,6 +12,7 @@ use std::process::{Command, ExitCode};
 
 use mimalloc::MiMalloc;
 use squall_cluster::Programs;
+use squall_lab::runner::driver::Driver;
 use squall_lab::simulator;
 use squall_platform::sim;
 
@@ -19,40 +20,49 @@ use squall_platform::sim;
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
-type Main = fn() -> ExitCode;
+/// What differs between the binaries.
+#[derive(Clone, Copy)]
+pub struct Build {
+    /// Runs the command line.
+    pub cli: fn() -> ExitCode,
+    /// Runs the step `application` of a simulated scenario.
+    pub application_driver: Option<Driver>,
+}
 
-/// Runs the program that the command line names. `cli` and `simulator` are the programs that differ between binaries.
-pub fn main(cli: Main, simulator: Main) -> ExitCode {
+/// Runs the program that the command line names.
+pub fn main(build: Build) -> ExitCode {
     Programs::are_this_one();
-    let entry_point = |name: &OsStr| -> Option<Main> {
-        match name.to_str()? {
-            "ctl" => Some(cli),
-            "apiserver" => Some(squall_apiserver::program::main),
-            "controller-manager" => Some(squall_controller_manager::program::main),
-            "kubelet-sim" => Some(squall_kubelet_sim::program::main),
-            "link-proxy" => Some(squall_cluster::link_proxy::main),
-            "simulator" => Some(simulator),
-            _ => None,
-        }
-    };
     let mut args = std::env::args_os();
     let arg0 = args.next().unwrap_or_default();
     if let Some(main) = Path::new(&arg0).file_name().and_then(entry_point) {
-        return main();
+        return main(build);
     }
     match args.next() {
         Some(name) if entry_point(&name).is_some() => exec_as(&name, args),
-        _ => cli(),
+        _ => (build.cli)(),
+    }
+}
+
+/// Returns the entry point of the program with this name.
+fn entry_point(name: &OsStr) -> Option<fn(Build) -> ExitCode> {
+    match name.to_str()? {
+        "ctl" => Some(|build| (build.cli)()),
+        "apiserver" => Some(|_| squall_apiserver::program::main()),
+        "controller-manager" => Some(|_| squall_controller_manager::program::main()),
+        "kubelet-sim" => Some(|_| squall_kubelet_sim::program::main()),
+        "link-proxy" => Some(|_| squall_cluster::link_proxy::main()),
+        "simulator" => Some(host_simulation),
+        _ => None,
     }
 }
 
 /// Hosts a simulation of a scenario, or of a fix that `squall why` tries.
-pub fn simulator() -> ExitCode {
+fn host_simulation(build: Build) -> ExitCode {
     match std::env::args_os().nth(1) {
         Some(argument) if argument == squall_remedy::TRIAL_ARGUMENT => {
             simulator::host(simulated_program, squall_entropy::seed_this_thread, squall_remedy::trial_job)
         }
-        _ => simulator::main(simulated_program, squall_entropy::seed_this_thread),
+        _ => simulator::main(simulated_program, squall_entropy::seed_this_thread, build.application_driver),
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::process::ExitCode;
 
+use squall_lite::Build;
+
 fn main() -> ExitCode {
-    squall_lite::main(squall_ctl_core::main, squall_lite::simulator)
+    squall_lite::main(Build { cli: || squall_ctl_core::main(None), application_driver: None })
 }

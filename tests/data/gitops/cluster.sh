@@ -1,6 +1,6 @@
 cluster=$(mktemp -d)
 trap 'squall cluster down --dir "$cluster" >&2' EXIT
-squall cluster up --detach --dir "$cluster" --apiservers 1 --controller-managers 1 --shared --process-images off >&2
+squall cluster up --detach --dir "$cluster" --apiservers 1 --controller-managers 1 --multi-node-kubelet --process-images off >&2
 export KUBECONFIG=$cluster/kubeconfig
 web() { put web.yaml "$(deployment web "resources: {requests: {cpu: 100m}}, $1")"; }
 live() { run --from-cluster "$@"; }

@@ -89,7 +89,7 @@ async fn root_sends_nothing_to_other_programs() -> Result<()> {
     if own_network::enter() {
         let others = OtherPrograms::listen_on(&COMMON_PORTS)?;
         serves_beside_other_programs(UP).await?;
-        serves_beside_other_programs(&format!("{UP} --shared")).await?;
+        serves_beside_other_programs(&format!("{UP} --multi-node-kubelet")).await?;
         others.assert_undisturbed();
     }
     Ok(())

@@ -26,7 +26,8 @@ struct Findings {
 
 impl Findings {
     /// Whether a request is in flight during an injected fault depends on timing. An arm may therefore lose requests
-    /// to a fault on one backend, and none on the other. Any other cause must appear on both backends.
+    /// to a fault on one backend, and none on the other. In `nodes-apart`, for example, the cut follows the start of
+    /// the load at once, and a simulated request takes milliseconds. Any other cause must appear on both backends.
     fn agree_with(&self, other: &Self) -> bool {
         let has_same_cause = |arm: &String| match [self, other].map(|findings| findings.request_causes.get(arm)) {
             [Some(cause), None] | [None, Some(cause)] => cause == "fault",

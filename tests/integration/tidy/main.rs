@@ -235,7 +235,7 @@ fn files_are_short_documented_and_well_named() {
 fn tests_never_sleep() {
     let directory = root().join("tests/integration");
     // The simulation has a virtual clock, and the other directories hold the programs under test.
-    let exempt = ["simulation", "clients/src", "clients/examples", "clients/benches"].map(|name| directory.join(name));
+    let exempt = ["simulation", "clients/src", "clients/examples"].map(|name| directory.join(name));
     for path in sources(&directory).into_iter().filter(|path| !exempt.iter().any(|dir| path.starts_with(dir))) {
         let sleeps = !path.ends_with("tidy/main.rs") && fs::read_to_string(&path).unwrap().contains("sleep(");
         assert!(!sleeps, "{} sleeps", path.display());

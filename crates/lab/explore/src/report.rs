@@ -151,7 +151,9 @@ impl Report {
                 )
             }
             0 if passed.is_empty() => format!("INCONCLUSIVE: {counts}"),
-            0 if self.untried > 0 => format!("PARTIAL: {counts}; for a full result, raise or omit --time and --plans"),
+            0 if self.untried > 0 => {
+                format!("PARTIAL: {counts}; for a full result, raise or omit --time-limit and --plans")
+            }
             0 => format!("PASS: {counts}"),
             1 if self.tried.is_empty() => "FAIL: no plan was run".to_owned(),
             1 => format!("FAIL: 1 finding; {counts}"),

@@ -22,6 +22,7 @@ use squall_platform::sim::{self, Programs};
 use tokio::io::AsyncWriteExt;
 use tokio_util::sync::CancellationToken;
 
+use crate::runner::driver::Driver;
 use crate::runner::protocol::{Continuation, Ending, Report, Request, frame};
 use crate::runner::{Backend, CLUSTER_DIRECTORY, Observer, Record, RunOptions, StartedRun, View};
 use crate::scenario::Scenario;
@@ -61,8 +62,8 @@ pub fn is_available() -> bool {
 /// Runs the simulator. `programs` finds the entry points of the simulated processes, and `seed_thread` makes all
 /// randomness of the calling thread follow from a seed. Any thread may end the process.
 #[must_use]
-pub fn main(programs: Programs, seed_thread: fn(u64)) -> ExitCode {
-    exit_after(serve(programs, seed_thread, scenario_job))
+pub fn main(programs: Programs, seed_thread: fn(u64), driver: Option<Driver>) -> ExitCode {
+    exit_after(serve(programs, seed_thread, move |seed, request| scenario_job(seed, request, driver)))
 }
 
 /// Like [`main`], but for any job. The parent calls [`run_job`].
@@ -174,7 +175,7 @@ fn simulate(seed: u64, programs: Programs, work: Work) -> anyhow::Result<Infalli
 }
 
 /// Runs a scenario and reports its result.
-fn scenario_job(seed: u64, request: &[u8]) -> anyhow::Result<Work> {
+fn scenario_job(seed: u64, request: &[u8], application_driver: Option<Driver>) -> anyhow::Result<Work> {
     let Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views, ending } =
         decode(request).context("decoding the scenario")?;
     let options = RunOptions {
@@ -182,6 +183,7 @@ fn scenario_job(seed: u64, request: &[u8]) -> anyhow::Result<Work> {
         seed,
         process_images,
         program_directory: Some(program_directory),
+        application_driver,
         ..RunOptions::new(timing, mutant, dir)
     };
     Ok(Box::pin(async move {

@@ -26,4 +26,4 @@ pub use graph::{Connection, Peer};
 pub use plan::{NODES, Plan};
 pub use planning::cilium::enforces_cilium_policies;
 pub use planning::{Neighbors, Versions};
-pub use simulation::{Observation, install_driver};
+pub use simulation::{DRIVER, Observation};

@@ -127,11 +127,11 @@ pub struct TopologyArgs {
     /// By default, a cluster with 16 or more nodes runs all nodes in one process.
     #[arg(long)]
     pub processes: bool,
-    /// Run all nodes in one process, regardless of the number of nodes
+    /// Run all nodes in one process (the member crowd-0), regardless of their number
     ///
     /// This uses fewer resources, but nodes cannot be frozen individually.
-    #[arg(long, conflicts_with_all = ["processes", "links"])]
-    pub shared: bool,
+    #[arg(long, alias = "shared", conflicts_with_all = ["processes", "links"])]
+    pub multi_node_kubelet: bool,
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,

@@ -4,13 +4,13 @@
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-use clap::{Arg, ArgAction, Command, CommandFactory};
+use clap::{Arg, ArgAction, Command};
 use squall_cluster::own_name;
 use squall_lab::help::examples;
 
-use super::Cli;
 use super::scope::hide_unused_flags;
-use super::tools::{has_tools, not_in_this_build};
+use super::tools::{definition, not_in_this_build};
+use crate::Extension;
 
 /// Examples for the main jobs, without the binary name.
 const GETTING_STARTED: [(&str, &str); 4] = [
@@ -72,19 +72,19 @@ const COMMON_TEST_FLAGS: [(&str, &str); 8] = [
     ("--init", "Write the project file squall.yaml"),
 ];
 
-/// The clap command without the help template, built once.
-pub static DEFINITION: LazyLock<Command> = LazyLock::new(Cli::command);
+/// The clap command without the help template and the arguments of the tools, built once.
+pub static DEFINITION: LazyLock<Command> = LazyLock::new(|| definition(None));
 
 /// Returns the clap command, with a help template that groups the subcommands.
-pub fn command() -> Command {
-    let mut command = Cli::command();
+pub fn command(extension: Option<&Extension>) -> Command {
+    let mut command = definition(extension);
     // Building adds clap's `help` subcommand.
     command.build();
-    let template = template(&command);
+    let template = template(&command, extension);
     let shorten = |subcommand: Command| {
-        if subcommand.get_name() == "test" && has_tools() { with_short_help(subcommand) } else { subcommand }
+        if subcommand.get_name() == "test" && extension.is_some() { with_short_help(subcommand) } else { subcommand }
     };
-    hide_unused_flags(Cli::command()).help_template(template).mut_subcommands(shorten)
+    hide_unused_flags(definition(extension)).help_template(template).mut_subcommands(shorten)
 }
 
 /// Returns whether kubectl has a top-level command with this name too.
@@ -110,15 +110,16 @@ fn with_short_help(test: Command) -> Command {
         .help_template("{about}\n\n{before-help}{usage-heading} {usage}\n{all-args}{after-help}")
 }
 
-fn template(command: &Command) -> String {
+fn template(command: &Command, extension: Option<&Extension>) -> String {
+    let has_tools = extension.is_some();
     let styles = command.get_styles();
     let header = styles.get_header();
     let literal = styles.get_literal();
     let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
     let mut text = format!("{{about-with-newline}}\n{header}Getting started:{header:#}\n");
-    for (line, about) in GETTING_STARTED.into_iter().filter(|(line, _)| has_tools() || !line.starts_with("test")) {
+    for (line, about) in GETTING_STARTED.into_iter().filter(|(line, _)| has_tools || !line.starts_with("test")) {
         // Only the full build reads other clusters.
-        let about = if has_tools() { about } else { about.trim_end_matches(", on any cluster") };
+        let about = if has_tools { about } else { about.trim_end_matches(", on any cluster") };
         writeln!(text, "  {literal}{} {line:18}{literal:#}  {about}", own_name()).unwrap_or_default();
     }
     text.push_str("\n{usage-heading} {usage}\n\n");
@@ -140,7 +141,7 @@ fn template(command: &Command) -> String {
     for (name, about) in COMPONENTS {
         writeln!(text, "  {literal}{name:18}{literal:#}  {about}").unwrap_or_default();
     }
-    if !has_tools() {
+    if !has_tools {
         writeln!(text, "\n{}", not_in_this_build("test, explore, envtest and bench.")).unwrap_or_default();
     }
     let name = own_name();
@@ -157,14 +158,14 @@ mod tests {
 
     #[test]
     fn every_command_is_in_one_group_and_help_fits_100_columns() {
-        let mut cli = Cli::command();
+        let mut cli = definition(None);
         cli.build();
         let known: BTreeSet<&str> =
             cli.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()).map(Command::get_name).collect();
         let grouped: Vec<&str> = GROUPS.iter().chain(&KUBECTL_GROUPS).flat_map(|(_, names)| *names).copied().collect();
         assert_eq!(grouped.iter().copied().collect::<BTreeSet<_>>(), known);
         assert_eq!(grouped.len(), known.len(), "a command is listed twice");
-        let help = command().render_help().to_string();
+        let help = command(None).render_help().to_string();
         for line in help.lines() {
             assert!(line.chars().count() <= 100, "{line:?} is longer than 100 columns");
         }
@@ -173,7 +174,7 @@ mod tests {
     #[test]
     fn getting_started_commands_parse() {
         for (line, _) in GETTING_STARTED {
-            command().try_get_matches_from([own_name()].into_iter().chain(line.split(' '))).unwrap();
+            command(None).try_get_matches_from([own_name()].into_iter().chain(line.split(' '))).unwrap();
         }
     }
 }

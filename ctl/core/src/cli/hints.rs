@@ -7,6 +7,7 @@ use squall_api::spelling::nearest;
 
 use super::help::is_kubectl_command;
 use super::{command, kubectl_flags};
+use crate::Extension;
 
 /// The kubectl commands that Squall does not implement.
 const KUBECTL_ONLY_COMMANDS: [&str; 30] = [
@@ -43,14 +44,14 @@ const KUBECTL_ONLY_COMMANDS: [&str; 30] = [
 ];
 
 /// Adds a hint to `error`. `args` is the command line without the binary name.
-pub fn with_hint(mut error: clap::Error, args: &[String]) -> clap::Error {
+pub fn with_hint(mut error: clap::Error, args: &[String], extension: Option<&Extension>) -> clap::Error {
     let text = |kind| match error.get(kind) {
         Some(ContextValue::String(word)) => Some(word.clone()),
         _ => None,
     };
     let subcommand = text(ContextKind::InvalidSubcommand);
     let Some(word) = subcommand.clone().or_else(|| text(ContextKind::InvalidArg)) else { return error };
-    let mut root = command();
+    let mut root = command(extension);
     root.build();
     let (parent, path) = parent(&root, args, &word);
     let line = format!("{path} {word}").trim_start().to_owned();
@@ -97,8 +98,8 @@ mod tests {
 
     fn error_text(line: &str) -> String {
         let args: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let error = command().try_get_matches_from([own_name().to_owned()].iter().chain(&args)).unwrap_err();
-        with_hint(error, &args).render().to_string()
+        let error = command(None).try_get_matches_from([own_name().to_owned()].iter().chain(&args)).unwrap_err();
+        with_hint(error, &args, None).render().to_string()
     }
 
     #[test]
@@ -131,7 +132,7 @@ mod tests {
             let message = error_text(line);
             assert!(message.contains("only available in kubectl") && message.contains("--kubeconfig"), "{message}");
         }
-        let mut known = command();
+        let mut known = command(None);
         known.build();
         let has =
             |path: &&str| path.split(' ').try_fold(&known, |command, word| command.find_subcommand(word)).is_some();

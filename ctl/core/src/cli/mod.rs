@@ -79,7 +79,7 @@ pub use scope::{Scope, hide_unused_flags};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 pub use sweep::SweepArgs;
-pub use tools::{ToolArgs, define_tools, not_in_this_build};
+pub use tools::{ToolArgs, definition, not_in_this_build};
 pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};
 pub use why::WhyArgs;
@@ -134,6 +134,9 @@ pub struct Global {
     /// Whether the program runs as `kubectl why`, and so must choose the same cluster as kubectl.
     #[arg(skip)]
     pub is_kubectl_plugin: bool,
+    /// What the full command line adds, unless this is `squall-lite` or a simulated command.
+    #[arg(skip)]
+    pub extension: Option<&'static crate::Extension>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -159,7 +162,7 @@ pub enum Command {
         &[
             "explore ./my-operator",
             "explore ./my-operator -f crd.yaml -f box.yaml --then 'scale box one --replicas=5'",
-            "explore --time 5m --junit explore.xml -- bin/manager --metrics-bind-address=0",
+            "explore --time-limit 5m --junit explore.xml -- bin/manager --metrics-bind-address=0",
             "explore ./my-operator --new              generate an explore.yaml to start from",
         ],
     ))]

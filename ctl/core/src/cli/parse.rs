@@ -4,31 +4,39 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::time::Duration;
 
-use clap::{ArgMatches, CommandFactory, FromArgMatches};
+use clap::{ArgMatches, FromArgMatches};
 use squall_api::duration;
 
 use super::{
-    ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, get_matches, scope,
+    ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, definition,
+    get_matches, scope,
 };
+use crate::Extension;
 
 /// The name under which kubectl looks for the plugin.
 const PLUGIN_NAME: &str = "kubectl-why";
 
 impl Cli {
+    /// Like [`Self::from_args_with`], without an extension.
+    pub fn from_args(args: Vec<OsString>) -> Result<Self, clap::Error> {
+        Self::from_args_with(args, None)
+    }
+
     /// Parses a command line, including the name of the program.
-    pub fn from_args(mut args: Vec<OsString>) -> Result<Self, clap::Error> {
+    pub fn from_args_with(mut args: Vec<OsString>, extension: Option<&'static Extension>) -> Result<Self, clap::Error> {
         let is_plugin = args.first().is_some_and(|program| Path::new(program).ends_with(PLUGIN_NAME));
         let runs_why = is_plugin && args.get(1).is_none_or(|first| first != "--version");
         if runs_why {
             args.insert(1, "why".into());
         }
         // Preparing the help of all commands takes longer than most commands do, so that waits until it is needed.
-        let matches = get_matches(&mut Self::command(), args.clone()).or_else(|_| {
-            let mut with_help = if runs_why { as_plugin(command()) } else { command() };
+        let matches = get_matches(&mut definition(extension), args.clone()).or_else(|_| {
+            let mut with_help = if runs_why { as_plugin(command(extension)) } else { command(extension) };
             get_matches(&mut with_help, args)
         });
         let mut cli = Self::from_matches(&matches?)?;
         cli.global.is_kubectl_plugin = is_plugin;
+        cli.global.extension = extension;
         Ok(cli)
     }
 

@@ -186,7 +186,7 @@ mod tests {
 
     #[test]
     fn tables_name_existing_commands() {
-        let mut root = crate::cli::command();
+        let mut root = crate::cli::command(None);
         let listed = SCOPES.iter().flat_map(|(_, paths)| *paths).chain(NAMESPACES.iter().flat_map(|(_, paths)| *paths));
         for path in listed {
             let found = path.split(' ').try_fold(&mut root, |command, name| command.find_subcommand_mut(name));

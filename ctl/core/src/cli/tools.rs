@@ -1,24 +1,35 @@
 //! The arguments of the *tools*: `test`, `explore`, `envtest` and `bench`. This crate knows only their names and
 //! descriptions. The crate `squall-ctl` supplies the rest.
 
-use std::sync::OnceLock;
-
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
+use clap::{Arg, ArgMatches, Args, Command, CommandFactory, FromArgMatches};
 use squall_cluster::own_name;
 
-static ADD_ARGUMENTS: OnceLock<fn(Command) -> Command> = OnceLock::new();
+use super::Cli;
+use crate::Extension;
+
+const TOOLS: [&str; 4] = ["bench", "envtest", "explore", "test"];
 
 /// The parsed arguments of a tool.
 #[derive(Debug)]
 pub struct ToolArgs(pub ArgMatches);
 
-/// Sets the function that adds its arguments to the command of a tool.
-pub fn define_tools(add_arguments: fn(Command) -> Command) {
-    ADD_ARGUMENTS.get_or_init(|| add_arguments);
+/// Returns the definition of all commands, without the help template.
+pub fn definition(extension: Option<&Extension>) -> Command {
+    let add_arguments = extension.map_or(accept_anything as fn(Command) -> Command, |it| it.add_arguments);
+    Cli::command().mut_subcommands(|command| {
+        if !TOOLS.contains(&command.get_name()) {
+            return command;
+        }
+        // The doc comment of the arguments would replace the description of the command.
+        let about = command.get_about().cloned().unwrap_or_default();
+        add_arguments(command).about(about)
+    })
 }
 
-pub fn has_tools() -> bool {
-    ADD_ARGUMENTS.get().is_some()
+/// Accepts any arguments, so that the error reports the missing command instead of an unknown flag.
+fn accept_anything(tool: Command) -> Command {
+    let help = not_in_this_build(&format!("the command {:?}", tool.get_name()));
+    tool.arg(Arg::new("arguments").num_args(0..).allow_hyphen_values(true)).override_help(help)
 }
 
 /// Says that this build lacks a feature, and how to get it.
@@ -29,19 +40,14 @@ pub fn not_in_this_build(feature: &str) -> String {
     )
 }
 
+/// Adds nothing, because [`definition`] adds the arguments.
 impl Args for ToolArgs {
     fn augment_args(command: Command) -> Command {
-        if let Some(add_arguments) = ADD_ARGUMENTS.get() {
-            return add_arguments(command);
-        }
-        // Accept any arguments, so that the error reports the missing command instead of an unknown flag.
-        let anything = Arg::new("arguments").num_args(0..).allow_hyphen_values(true);
-        let help = not_in_this_build(&format!("the command {:?}", command.get_name()));
-        command.arg(anything).override_help(help)
+        command
     }
 
     fn augment_args_for_update(command: Command) -> Command {
-        Self::augment_args(command)
+        command
     }
 }
 

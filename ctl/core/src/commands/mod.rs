@@ -54,7 +54,6 @@ use crate::cli::{
 };
 use crate::cluster_selection::{local_cluster, select};
 use crate::context::Context;
-use crate::extension::Extension;
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{line_error, text};
 
@@ -97,15 +96,15 @@ async fn dispatch(command: Command, global: &Global) -> Result<(), Failure> {
         Command::Version(args) => version::run(global, args).await,
         Command::Config(command) => config::run(global, command),
         Command::Link { dir } => link::run(&dir),
-        Command::Completion { shell } => completion(shell),
-        Command::ManPages { dir } => man_pages(&dir),
+        Command::Completion { shell } => completion(shell, cli::command(global.extension)),
+        Command::ManPages { dir } => man_pages(&dir, cli::command(global.extension)),
         Command::Read(command) => read(&Context::find(global).await?, command).await,
         Command::Change(command) => change(global, command).await,
     }
 }
 
 async fn tool(name: &str, global: &Global, ToolArgs(matches): ToolArgs) -> Result<(), Failure> {
-    match Extension::installed() {
+    match global.extension {
         Some(extension) => (extension.run_tool)(name, global, &matches).await,
         None => Err(Failure::error(not_in_this_build(&format!("the command {name:?}"))).with_code(EXIT_USAGE)),
     }
@@ -185,16 +184,16 @@ async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> 
     }
 }
 
-fn completion(shell: clap_complete::Shell) -> Result<(), Failure> {
+fn completion(shell: clap_complete::Shell, mut command: clap::Command) -> Result<(), Failure> {
     let mut script = Vec::new();
-    clap_complete::generate(shell, &mut cli::command(), own_name(), &mut script);
+    clap_complete::generate(shell, &mut command, own_name(), &mut script);
     text(&String::from_utf8_lossy(&script));
     Ok(())
 }
 
 /// Writes a man page for the binary and for each of its commands.
-fn man_pages(dir: &Path) -> Result<(), Failure> {
+fn man_pages(dir: &Path, command: clap::Command) -> Result<(), Failure> {
     std::fs::create_dir_all(dir)
-        .and_then(|()| clap_mangen::generate_to(cli::command(), dir))
+        .and_then(|()| clap_mangen::generate_to(command, dir))
         .map_err(|error| Failure::error(format!("writing to {}: {error}", dir.display())))
 }

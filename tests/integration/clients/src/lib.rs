@@ -4,8 +4,6 @@
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
-pub mod load;
-
 use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use squall_tests::Lab;

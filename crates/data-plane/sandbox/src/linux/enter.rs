@@ -8,6 +8,7 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
 
@@ -21,6 +22,9 @@ use super::id_map::IdMaps;
 use super::streams::Streams;
 use super::wire::{self, Base, Identity, Isolation, Launch, Network};
 use super::{landlock, namespaces, privileges, root, seccomp};
+
+/// The number of symbolic links that Linux follows in one path.
+const MAX_LINKS: usize = 40;
 
 /// Executes the program requested by the runtime that is connected to standard input. Reports any failure to the
 /// runtime.
@@ -117,6 +121,9 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
         (io::ErrorKind::NotFound, true) if let Ok(file) = File::open(program) => {
             anyhow!("exec: {program:?}: {}", missing_interpreter_hint(file, &launch.isolation))
         }
+        (io::ErrorKind::NotFound, true) if Path::new(program).is_symlink() => {
+            anyhow!("exec: {}", describe_missing(program, &launch.isolation))
+        }
         (io::ErrorKind::PermissionDenied, _) if matches!(launch.isolation, Isolation::Landlock(_)) => anyhow!(
             "exec: {program:?}: {error}; if it or its interpreter is outside the project and system directories, \
              name that directory in `files` of its image"
@@ -127,21 +134,58 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
 
 /// Explains why executing an existing file failed with "not found".
 fn missing_interpreter_hint(file: File, isolation: &Isolation) -> String {
-    let advice = match isolation {
-        Isolation::NewContainer(root, _) if matches!(root.base, Base::Image(_)) => " from the image",
-        Isolation::ExistingContainer(_) => " from the container",
-        Isolation::NewContainer(..) | Isolation::Plain | Isolation::Landlock(_) => {
-            "; name that directory in `files` of its image"
-        }
-    };
     let mut first = Vec::new();
     // If the first line cannot be read, give the generic hint.
     drop(BufReader::new(file.take(256)).read_until(b'\n', &mut first));
     let first = String::from_utf8_lossy(&first);
     match first.strip_prefix("#!").map(|line| line.trim_end_matches('\n')) {
         Some(line) if line.ends_with('\r') => format!("its first line is {line:?}; save it with Unix line endings"),
-        line => {
-            format!("its interpreter{} is missing{advice}", line.map(|line| format!(" {line:?}")).unwrap_or_default())
+        line => match line.and_then(|line| line.split_whitespace().next()) {
+            Some(interpreter) => format!("its interpreter {}", describe_missing(interpreter, isolation)),
+            None => format!("its interpreter is missing{}", advice(isolation)),
+        },
+    }
+}
+
+/// Says that a program is missing. For a symbolic link, such as the Python of a virtual environment, it names the target.
+fn describe_missing(program: &str, isolation: &Isolation) -> String {
+    let follow = |link: &PathBuf| Some(link.parent()?.join(link.read_link().ok()?));
+    match std::iter::successors(follow(&program.into()), follow).take(MAX_LINKS).last() {
+        Some(target) => format!("{program:?} links to \"{}\", which is missing{}", target.display(), advice(isolation)),
+        None => format!("{program:?} is missing{}", advice(isolation)),
+    }
+}
+
+/// Returns the end of the sentence that says that a program is missing.
+fn advice(isolation: &Isolation) -> &'static str {
+    match isolation {
+        Isolation::NewContainer(root, _) if matches!(root.base, Base::Image(_)) => " from the image",
+        Isolation::ExistingContainer(_) => " from the container",
+        Isolation::NewContainer(..) | Isolation::Plain | Isolation::Landlock(_) => {
+            "; name the directory of that installation in `files` of its image"
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use super::*;
+
+    #[test]
+    fn missing_interpreter_is_named_by_the_end_of_its_links() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = |name: &str| dir.path().join(name);
+        symlink("/no/such/python3.12", path("python")).unwrap();
+        symlink("python", path("python3")).unwrap();
+        for (interpreter, expected) in [
+            ("python3 -u", r#"python3" links to "/no/such/python3.12", which is missing"#),
+            ("ruby", r#"ruby" is missing"#),
+        ] {
+            std::fs::write(path("script"), format!("#!{}\n", path(interpreter).display())).unwrap();
+            let hint = missing_interpreter_hint(File::open(path("script")).unwrap(), &Isolation::Plain);
+            assert!(hint.contains(expected), "{hint}");
         }
     }
 }

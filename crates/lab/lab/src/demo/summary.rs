@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use serde::Serialize;
-use squall_referee::evidence::{FaultRecord, Lane, LeaderRole, Requests};
+use squall_referee::evidence::{FaultRecord, LeaderRole, LeaderTerm, Requests};
 use squall_referee::judge::{Extremes, Judgement, extremes};
 use squall_referee::verdict::Outcome;
 
@@ -70,7 +70,7 @@ impl Summary {
     pub fn from_records(record: &Record, client_cut_off: &Record) -> Self {
         let leaderships = [(RAFT_LEADER_FAULT, LeaderRole::Raft), (CONTROLLER_LEADER_FAULT, LeaderRole::Controllers)];
         let takeovers =
-            leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.lanes, fault, leadership));
+            leaderships.map(|(fault, leadership)| takeover(&record.faults, &record.terms, fault, leadership));
         let verdict = &record.verdict;
         let failed = verdict
             .reasons
@@ -113,15 +113,15 @@ fn rollout_period(record: &Record) -> (Duration, Duration) {
     (from, steps.next().map_or(from, |step| step.to))
 }
 
-/// Returns the takeover after the fault `name`, or the reason why there was none. Each of the `lanes` is a period
+/// Returns the takeover after the fault `name`, or the reason why there was none. Each of the `terms` is a period
 /// during which one process was the leader.
-fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, role: LeaderRole) -> Result<Takeover, String> {
+fn takeover(faults: &[FaultRecord], terms: &[LeaderTerm], name: &str, role: LeaderRole) -> Result<Takeover, String> {
     let fault = faults.iter().find(|fault| fault.name == name).ok_or_else(|| format!("{name} was not killed"))?;
     let killed = fault.victims.first().ok_or_else(|| format!("{name} was not killed: {}", fault.receipt.text))?;
-    let leader_lanes = || lanes.iter().filter(|lane| lane.role == role && !lane.leader.is_empty());
-    let before = leader_lanes().rfind(|lane| lane.from <= fault.from && lane.leader == *killed);
-    let epoch = before.map_or(0, |lane| lane.epoch);
-    let successor = leader_lanes().find(|lane| lane.to > fault.from && lane.leader != *killed && lane.epoch > epoch);
+    let with_leader = || terms.iter().filter(|term| term.role == role && !term.leader.is_empty());
+    let before = with_leader().rfind(|term| term.from <= fault.from && term.leader == *killed);
+    let epoch = before.map_or(0, |term| term.epoch);
+    let successor = with_leader().find(|term| term.to > fault.from && term.leader != *killed && term.epoch > epoch);
     let successor = successor.ok_or_else(|| format!("no other member took over after {killed} was killed"))?;
     Ok(Takeover {
         killed: killed.clone(),
@@ -138,9 +138,9 @@ mod tests {
     use super::*;
     use squall_referee::evidence::{Harm, Receipt};
 
-    fn lane(leader: &str, epoch: u64, from: u64, to: u64) -> Lane {
+    fn term(leader: &str, epoch: u64, from: u64, to: u64) -> LeaderTerm {
         let [from, to] = [from, to].map(Duration::from_secs);
-        Lane { role: LeaderRole::Raft, leader: leader.to_owned(), epoch, from, to }
+        LeaderTerm { role: LeaderRole::Raft, leader: leader.to_owned(), epoch, from, to }
     }
 
     fn fault(victims: &[&str]) -> FaultRecord {
@@ -158,19 +158,19 @@ mod tests {
 
     #[test]
     fn takeover_finds_next_leader() {
-        let lanes = [lane("a", 1, 0, 5), lane("", 0, 5, 6), lane("b", 2, 6, 12)];
-        let found = takeover(&[fault(&["a"])], &lanes, "raft-leader", LeaderRole::Raft).unwrap();
+        let terms = [term("a", 1, 0, 5), term("", 0, 5, 6), term("b", 2, 6, 12)];
+        let found = takeover(&[fault(&["a"])], &terms, "raft-leader", LeaderRole::Raft).unwrap();
         assert_eq!((found.epoch, found.successor.as_str(), found.successor_epoch), (1, "b", 2));
         assert!((found.seconds - 1.0).abs() < 1e-9);
     }
 
     #[test]
     fn takeover_without_successor_is_error() {
-        let takeover = |faults: &[FaultRecord], lanes: &[Lane]| {
-            takeover(faults, lanes, "raft-leader", LeaderRole::Raft).unwrap_err()
+        let takeover = |faults: &[FaultRecord], terms: &[LeaderTerm]| {
+            takeover(faults, terms, "raft-leader", LeaderRole::Raft).unwrap_err()
         };
-        assert!(takeover(&[fault(&["a"])], &[lane("a", 1, 0, 12)]).contains("took over"));
-        assert!(takeover(&[fault(&[])], &[lane("a", 1, 0, 5), lane("b", 2, 6, 12)]).contains("was not killed"));
+        assert!(takeover(&[fault(&["a"])], &[term("a", 1, 0, 12)]).contains("took over"));
+        assert!(takeover(&[fault(&[])], &[term("a", 1, 0, 5), term("b", 2, 6, 12)]).contains("was not killed"));
         assert!(takeover(&[], &[]).contains("was not killed"));
     }
 }

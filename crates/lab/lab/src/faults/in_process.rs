@@ -97,7 +97,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
         Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm, affects_clients: false };
     let members = members.into_iter().filter(|member| member.role != Role::Runtime);
     for member in members.flat_map(|member| carriers(member, what)) {
-        let fault_client = context.cluster.lock().await.switch(member)?;
+        let fault_client = context.cluster.lock().await.fault_client(member)?;
         match inject_with_retry(member, &fault_client, name, what, context).await {
             Ok(()) => {
                 let victim = member.to_string();

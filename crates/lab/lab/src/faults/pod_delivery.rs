@@ -52,7 +52,7 @@ impl Delivery {
             let client = match self.holders.get(&member) {
                 Some(holder) if holder.confirmed == wanted => continue,
                 Some(holder) => holder.client.clone(),
-                None => cluster.switch(member)?,
+                None => cluster.fault_client(member)?,
             };
             let name = &self.name;
             requests.push(async move {

@@ -8,7 +8,7 @@ use maud::{Markup, html};
 
 use crate::runner::Record;
 use crate::runner::timeline::{Mark, Point, Timeline};
-use squall_referee::evidence::{ArmRecord, Lane, LeaderRole};
+use squall_referee::evidence::{ArmRecord, LeaderRole, LeaderTerm};
 
 /// The number of colors for versions.
 pub const COLORS: usize = 5;
@@ -53,8 +53,8 @@ impl<'a> Chart<'a> {
 
     /// Draws the chart as SVG.
     pub fn draw(&self) -> Markup {
-        let lanes = PODS_HEIGHT + GAP;
-        let below = lanes + 4.0 * (ROW_HEIGHT + GAP);
+        let rows = PODS_HEIGHT + GAP;
+        let below = rows + 4.0 * (ROW_HEIGHT + GAP);
         let label = format!("pods of {} over time", self.arm.name);
         html! {
             svg viewBox=(format!("0 0 {} {}", WIDTH + 8.0, below + 18.0)) role="img" aria-label=(label) {
@@ -64,14 +64,14 @@ impl<'a> Chart<'a> {
                 @for count in (0..=self.max_pods).step_by(self.max_pods.div_ceil(MAX_POD_TICKS)) {
                     text.tick x=(MARGIN - 6.0) y=(self.y(count) + 3.0) text-anchor="end" { (count) }
                 }
-                (row_label("clients", lanes))
-                (self.clients(lanes))
-                (row_label(LeaderRole::Controllers.as_str(), lanes + ROW_HEIGHT + GAP))
-                (self.lane(LeaderRole::Controllers, lanes + ROW_HEIGHT + GAP))
-                (row_label(LeaderRole::Raft.as_str(), lanes + 2.0 * (ROW_HEIGHT + GAP)))
-                (self.lane(LeaderRole::Raft, lanes + 2.0 * (ROW_HEIGHT + GAP)))
-                (row_label("events", lanes + 3.0 * (ROW_HEIGHT + GAP)))
-                (self.events(lanes + 3.0 * (ROW_HEIGHT + GAP)))
+                (row_label("clients", rows))
+                (self.clients(rows))
+                (row_label(LeaderRole::Controllers.as_str(), rows + ROW_HEIGHT + GAP))
+                (self.leaders(LeaderRole::Controllers, rows + ROW_HEIGHT + GAP))
+                (row_label(LeaderRole::Raft.as_str(), rows + 2.0 * (ROW_HEIGHT + GAP)))
+                (self.leaders(LeaderRole::Raft, rows + 2.0 * (ROW_HEIGHT + GAP)))
+                (row_label("events", rows + 3.0 * (ROW_HEIGHT + GAP)))
+                (self.events(rows + 3.0 * (ROW_HEIGHT + GAP)))
                 (self.axis(below))
             }
         }
@@ -154,18 +154,18 @@ impl<'a> Chart<'a> {
         }
     }
 
-    fn lane(&self, role: LeaderRole, y: f64) -> Markup {
-        let lanes: Vec<&Lane> = self.record.lanes.iter().filter(|lane| lane.role == role).collect();
+    fn leaders(&self, role: LeaderRole, y: f64) -> Markup {
+        let terms: Vec<&LeaderTerm> = self.record.terms.iter().filter(|term| term.role == role).collect();
         html! {
-            @for (index, lane) in lanes.iter().enumerate() {
-                @let (from, to) = (self.x(lane.from), self.x(lane.to));
-                @let class = if lane.leader.is_empty() { "nobody" } else if index % 2 == 0 { "lane even" } else { "lane odd" };
+            @for (index, term) in terms.iter().enumerate() {
+                @let (from, to) = (self.x(term.from), self.x(term.to));
+                @let class = if term.leader.is_empty() { "nobody" } else if index % 2 == 0 { "lane even" } else { "lane odd" };
                 rect class=(class) x=(format!("{from:.1}")) y=(y) width=(format!("{:.1}", to - from)) height=(ROW_HEIGHT) {
-                    title { (lane.leader) " (" (lane.epoch) ")" }
+                    title { (term.leader) " (" (term.epoch) ")" }
                 }
                 @if to - from > 60.0 {
                     text.lane x=(format!("{:.1}", from + 3.0)) y=(y + 11.0) {
-                        @if lane.leader.is_empty() { "no leader" } @else { (lane.leader) " (" (lane.epoch) ")" }
+                        @if term.leader.is_empty() { "no leader" } @else { (term.leader) " (" (term.epoch) ")" }
                     }
                 }
             }

@@ -204,6 +204,7 @@ fn key(stages: &[Stage<'_>], options: &RunOptions) -> Vec<u8> {
         dir: _,
         cancel: _,
         client: _,
+        application_driver: _,
     } = options;
     let mut key = encode(&((*seed, *timing), (mutant.clone(), (*process_images, program_directory.clone()))));
     for Stage { scenario, files } in stages {

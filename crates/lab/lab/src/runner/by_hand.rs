@@ -8,14 +8,14 @@ use squall_checkers::agreement::{Comparison, compare_members};
 use squall_checkers::journal_files::{self, Coverage, Visitor};
 use squall_cluster::{Cluster, MULTI_NODE, ProcessState, Role, TimingProfile, own_name};
 use squall_collections::Order;
-use squall_referee::evidence::{ArmRecord, CheckerResults, Lane};
+use squall_referee::evidence::{ArmRecord, CheckerResults, LeaderTerm};
 use squall_referee::history::{Author, Change, ChangeType, History, Subject, World};
 use squall_referee::invariants::min_ready;
 use squall_referee::judge::Judge;
 use squall_referee::verdict::{DipFinder, Evidence, Outcome, Reason, Review, ServiceLosses, compute_verdict};
 
 use super::differences::Differences;
-use super::lanes::observe_controllers;
+use super::leaders::observe_controllers;
 use super::options::{Backend, FAST_TIMING_DIVISOR};
 use super::record::Record;
 use super::timeline::Timeline;
@@ -44,7 +44,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
     let time_divisor = if options.timing == TimingProfile::Fast { FAST_TIMING_DIVISOR } else { 1 };
     let (reader, Coverage { revisions, start_ms, duration, is_ordered }) =
         journal_files::read(&directories, |start| Reader::new(start, time_divisor))?;
-    let Reader { judge, dips, differences, mut lanes, timelines, with_pods, last_change, losses, deletions, .. } =
+    let Reader { judge, dips, differences, mut terms, timelines, with_pods, last_change, losses, deletions, .. } =
         reader;
     let (mut judgement, end) = judge.finish(revisions);
     judgement.violations.retain(|violation| is_ordered || violation.invariant != min_ready::RULE.name);
@@ -61,7 +61,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
     faults.iter_mut().for_each(|fault| fault.to = fault.to.min(duration));
 
     let mut arms = Vec::from_iter(with_pods.into_iter().map(|name| ArmRecord { name, ..ArmRecord::default() }));
-    lanes.last_mut().into_iter().for_each(|lane| lane.to = duration);
+    terms.last_mut().into_iter().for_each(|term| term.to = duration);
     let history = History { start: end.clone(), ..History::default() };
     let losses = losses.unwrap_or_else(|| ServiceLosses::new(&end));
     let mut reasons = losses.reasons(&end, &faults, &dead_nodes(cluster, &end));
@@ -81,7 +81,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         recorded: Ok(Review { judgement, dips, end, history }),
         zombies: Vec::new(),
         unexpected_exit: None,
-        lanes: &lanes,
+        terms: &terms,
         cpu: &[],
     });
     verdict.agreed.take_if(|_| agreed.is_err());
@@ -115,7 +115,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         differences: differences.finish(&faults, cluster.recovery()),
         arms,
         faults,
-        lanes,
+        terms,
         notes: Vec::new(),
         writes: Vec::new(),
         logs: Vec::new(),
@@ -180,7 +180,7 @@ struct Reader {
     judge: Judge,
     dips: DipFinder,
     differences: Differences,
-    lanes: Vec<Lane>,
+    terms: Vec<LeaderTerm>,
     timelines: BTreeMap<String, Timeline>,
     /// The namespaces that have had pods.
     with_pods: BTreeSet<String>,
@@ -193,14 +193,14 @@ struct Reader {
 
 impl Reader {
     fn new(start: World, time_divisor: u32) -> Self {
-        let mut lanes = Vec::new();
-        observe_controllers(&mut lanes, &start, Duration::ZERO);
+        let mut terms = Vec::new();
+        observe_controllers(&mut terms, &start, Duration::ZERO);
         let losses = start.pods().next().is_none().then(ServiceLosses::default);
         Self {
             judge: Judge::new(start.clone(), time_divisor),
             dips: DipFinder::new(&start),
             differences: Differences::default(),
-            lanes,
+            terms,
             timelines: BTreeMap::new(),
             with_pods: start.pods().map(|pod| pod.metadata.namespace.clone()).collect(),
             last_change: None,
@@ -224,7 +224,7 @@ impl Visitor for Reader {
         self.last_change = Some(change.at);
         let namespace = &change.object.meta().namespace;
         match change.object {
-            Subject::Lease(_) => observe_controllers(&mut self.lanes, step.world, change.at),
+            Subject::Lease(_) => observe_controllers(&mut self.terms, step.world, change.at),
             Subject::Pod(_) => {
                 self.with_pods.insert(namespace.clone());
                 let meta = change.object.meta();

@@ -6,7 +6,7 @@
 //!   `branching` lets several simulations share their beginnings.
 //! - `arm` runs the steps of one arm. It uses `arm_state` to check conditions, `drain` to drain nodes, and `faults` to
 //!   inject faults.
-//! - [`application`] hands a whole application to the code that knows its programs.
+//! - `application` hands a whole application to the [`driver`] that knows its programs.
 //! - `writes` lists the writes of an arm, or stops at one so that a fault can strike there. `nodes` adds and removes nodes.
 //! - [`by_hand`] judges a cluster that no scenario has run on.
 //! - `wakeups` decides when a condition must be checked again.
@@ -15,7 +15,7 @@
 //! - `expectation` checks what an arm expects at its end.
 //! - `load` starts and stops the requests of an arm. `destination` finds their Service, through an `ingress` if
 //!   necessary, and `edges` runs the ingress controllers and load balancers that they pass.
-//! - `lanes` records who the leaders are over time.
+//! - `leaders` records who the leaders are over time.
 //! - `cpu` measures CPU contention.
 //! - `losses` finds the pods that failed requests.
 //! - `view` provides live snapshots of the run, and [`timeline`] its pod counts over time.
@@ -26,7 +26,7 @@
 //! - [`measurement`] deploys a scenario, and measures how its real containers start and stop.
 //! - `record` defines the result of a run, and `differences` names where Kubernetes would behave differently.
 
-pub mod application;
+mod application;
 mod arm;
 mod arm_state;
 mod arms;
@@ -41,13 +41,14 @@ mod destination;
 mod diagnosis;
 mod differences;
 mod drain;
+pub mod driver;
 mod edges;
 mod expectation;
 mod failed_start;
 mod faults;
 mod ingress;
-mod lanes;
 mod launcher;
+mod leaders;
 mod load;
 mod losses;
 pub mod measurement;

@@ -8,6 +8,8 @@ use squall_cluster::{ProcessImages, TimingProfile};
 use squall_server::flags::ClientAccess;
 use tokio_util::sync::CancellationToken;
 
+use super::driver::Driver;
+
 /// What a scenario's cluster runs on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
@@ -45,6 +47,8 @@ pub struct RunOptions {
     pub program_directory: Option<PathBuf>,
     /// How to run the programs of `client` steps.
     pub client: ClientOptions,
+    /// Runs the step `application`. The simulator sets it.
+    pub application_driver: Option<Driver>,
 }
 
 /// What the programs of a client get.
@@ -70,6 +74,7 @@ impl RunOptions {
             process_images: ProcessImages::default(),
             program_directory: None,
             client: ClientOptions::default(),
+            application_driver: None,
         }
     }
 }

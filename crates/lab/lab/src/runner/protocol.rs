@@ -77,7 +77,7 @@ wire_struct! {
 
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,
-        duration, verdict, arms, faults, lanes, notes, logs, journal, history, application, differences, writes,
+        duration, verdict, arms, faults, terms, notes, logs, journal, history, application, differences, writes,
         timelines, client,
     }
     ClientRecord { from, to, before, first, second }
@@ -189,7 +189,7 @@ mod tests {
             recorded: Ok(squall_referee::verdict::Review::of(1..=7, history())),
             zombies: Vec::new(),
             unexpected_exit: None,
-            lanes: &[],
+            terms: &[],
             cpu: &[],
         });
         assert_eq!(verdict.referee.as_ref().unwrap().violations.len(), 2, "both pods are orphans");
@@ -214,7 +214,7 @@ mod tests {
             verdict,
             arms,
             faults: Vec::new(),
-            lanes: Vec::new(),
+            terms: Vec::new(),
             notes: vec![Note { at, arm: "arm".to_owned(), text: "$ squall get".to_owned(), kind }],
             logs: Vec::new(),
             journal: None,

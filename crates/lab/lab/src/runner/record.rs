@@ -10,7 +10,7 @@ use serde::Serialize;
 use squall_platform::time::Instant;
 
 use squall_checkers::traffic::{Request, Tally, version_of};
-use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requests, TimedRequest};
+use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, LeaderTerm, Requests, TimedRequest};
 use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
@@ -60,7 +60,8 @@ pub struct Record {
     /// Every fault, ordered by start time.
     pub faults: Vec<FaultRecord>,
     /// The leaders over time. Each entry is a period with the same leader.
-    pub lanes: Vec<Lane>,
+    #[serde(rename = "lanes")]
+    pub terms: Vec<LeaderTerm>,
     /// The progress messages of the run, in order.
     pub notes: Vec<Note>,
     /// The writes that followed the step `record: writes`.

@@ -13,7 +13,7 @@ use squall_checkers::{Checkers, Recorder, StateReader};
 use squall_client::{Client, WAIT_TIMEOUT, wait_for};
 use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, Recovery, TimingProfile, wait_until_ready};
 use squall_platform::time::Instant;
-use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, Lane, Problem};
+use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, LeaderTerm, Problem};
 use squall_referee::history::{History, Subject, World};
 use squall_referee::invariants::{daemon_nodes, owners};
 use squall_referee::verdict::{self, Evidence, Review};
@@ -22,12 +22,12 @@ use tokio_util::sync::CancellationToken;
 
 use super::arm_state::TimeLimitExceeded;
 use super::arms::{Arms, with_timeout};
-use super::lanes::LeaderRecorder;
+use super::leaders::LeaderRecorder;
 use super::losses::ProgramLog;
 use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
 use super::record::Record;
 use super::state::{Observer, Runner};
-use super::{cpu, differences, lanes, simulation, zombies};
+use super::{cpu, differences, leaders, simulation, zombies};
 use crate::scenario::Scenario;
 
 /// The directory of the cluster, within that of the run.
@@ -61,7 +61,7 @@ pub struct StartedRun {
     arms: Arms,
     recorder: Recorder,
     checkers: Checkers,
-    lanes: LeaderRecorder,
+    leaders: LeaderRecorder,
 }
 
 impl StartedRun {
@@ -75,8 +75,8 @@ impl StartedRun {
         let acknowledged = checkers.acknowledged();
         let runner = Runner::new(cluster, &client, &recorder, scenario, options, acknowledged, observer);
         let runner = Arc::new(runner);
-        let lanes = lanes::start(runner.clone(), scenario.cluster.apiservers);
-        Ok(Self { started, ready_seconds, arms: Arms::new(runner.clone()), runner, recorder, checkers, lanes })
+        let leaders = leaders::start(runner.clone(), scenario.cluster.apiservers);
+        Ok(Self { started, ready_seconds, arms: Arms::new(runner.clone()), runner, recorder, checkers, leaders })
     }
 
     /// Runs the steps of a scenario that is the beginning of the whole one.
@@ -101,7 +101,7 @@ impl StartedRun {
             recorded: observed.recorded.map(|(revisions, history)| Review::of(revisions, history)),
             zombies: observed.zombies,
             unexpected_exit,
-            lanes: &observed.lanes,
+            terms: &observed.terms,
             cpu: &observed.cpu,
         });
         Ok(Record {
@@ -126,7 +126,7 @@ impl StartedRun {
             verdict,
             arms: observed.arms,
             faults,
-            lanes: observed.lanes,
+            terms: observed.terms,
             notes,
             logs: ProgramLog::read(&options.dir.join(CLUSTER_DIRECTORY), runner.now()),
             history,
@@ -137,7 +137,7 @@ impl StartedRun {
 /// The observations of a run.
 struct Observations {
     arms: Vec<ArmRecord>,
-    lanes: Vec<Lane>,
+    terms: Vec<LeaderTerm>,
     cpu: Vec<CpuSample>,
     agreed: Result<(u64, u64), Problem>,
     checked: Result<CheckerResults, Problem>,
@@ -148,7 +148,7 @@ struct Observations {
 /// Runs the arms together with the checkers, which are clients that test the store's consistency. Then collects the
 /// observations and the final state.
 async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> anyhow::Result<Observations> {
-    let StartedRun { runner, arms, mut recorder, checkers, lanes, .. } = run;
+    let StartedRun { runner, arms, mut recorder, checkers, leaders, .. } = run;
     // Computation takes no virtual time, so a busy machine cannot affect a simulation.
     let mut meter = (options.backend == Backend::Processes).then(|| cpu::measure(runner.clone()));
     let arms_done = CancellationToken::new();
@@ -173,7 +173,7 @@ async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> 
         0 => Ok((0..=0, History::default())),
         _ => recorder.finish().await,
     };
-    let (lanes, samples) = lanes.finish().await;
+    let (terms, samples) = leaders.finish().await;
     let cpu = match meter {
         Some(meter) => meter.finish().await,
         None => Vec::new(),
@@ -187,7 +187,7 @@ async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> 
     };
     Ok(Observations {
         arms,
-        lanes,
+        terms,
         cpu,
         agreed,
         // An error here means that the check did not finish. A lost write is reported as a violation in

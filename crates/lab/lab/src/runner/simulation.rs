@@ -102,8 +102,18 @@ pub(super) fn first_request(
     observer: &Observer,
     ending: Ending,
 ) -> anyhow::Result<Vec<u8>> {
-    let RunOptions { backend: _, cancel: _, client: _, seed, timing, mutant, dir, process_images, program_directory } =
-        options;
+    let RunOptions {
+        backend: _,
+        cancel: _,
+        client: _,
+        application_driver: _,
+        seed,
+        timing,
+        mutant,
+        dir,
+        process_images,
+        program_directory,
+    } = options;
     let here = std::env::current_dir().context("finding the working directory")?;
     let is_in_run_directory = ending == Ending::Pause && !scenario.dir.is_absolute();
     let files = if is_in_run_directory { scenario.dir.clone() } else { here.join(&scenario.dir) };

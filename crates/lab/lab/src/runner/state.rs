@@ -18,6 +18,7 @@ use tokio::sync::{Mutex as AsyncMutex, Notify};
 
 use super::barriers::Barriers;
 use super::client::ClientRecord;
+use super::driver::Driver;
 use super::edges::Edges;
 use super::options::{ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
 use super::record::{Note, NoteKind};
@@ -54,6 +55,7 @@ pub struct Runner {
     pub objects: OnceLock<Objects>,
     /// What the step `application` has seen.
     pub application: OnceLock<String>,
+    pub application_driver: Option<Driver>,
     pub start: Instant,
     /// The directory that contains the files used by commands.
     pub dir: PathBuf,
@@ -95,6 +97,7 @@ impl Runner {
         Self {
             objects: OnceLock::new(),
             application: OnceLock::new(),
+            application_driver: options.application_driver,
             cluster: AsyncMutex::new(cluster),
             client: client.clone(),
             state_reader: recorder.reader(),

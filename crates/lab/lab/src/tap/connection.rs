@@ -71,7 +71,7 @@ impl Tap {
         let apiservers =
             cluster.members().into_iter().filter(|apiserver_index| apiserver_index.role == Role::Apiserver);
         let fault_clients = apiservers
-            .map(|apiserver_index| cluster.switch(apiserver_index))
+            .map(|apiserver_index| cluster.fault_client(apiserver_index))
             .collect::<anyhow::Result<Vec<FaultClient>>>()?;
         let first_attempts = join_all(fault_clients.iter().map(|fault_client| fault_client.tap(clients.clone()))).await;
         let problems: Vec<String> =

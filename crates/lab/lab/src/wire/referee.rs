@@ -6,8 +6,8 @@ use anyhow::Context;
 use prost::Message;
 use squall_referee::evidence::{
     ArmRecord, Blocker, CauseKind, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FailedRequest, FailureMode,
-    FaultRecord, Floor, Harm, Lane, LeaderRole, LoadRecord, Obstacle, Problem, Receipt, Requests, Routing, StepRecord,
-    TimedRequest,
+    FaultRecord, Floor, Harm, LeaderRole, LeaderTerm, LoadRecord, Obstacle, Problem, Receipt, Requests, Routing,
+    StepRecord, TimedRequest,
 };
 use squall_referee::history::{Author, Change, ChangeType, History, RevisionSample, Subject, World};
 use squall_referee::invariants;
@@ -34,7 +34,7 @@ wire_struct! {
     FailedRequest { at, duration, error, mode, pod_ip, container, attributed_to, cause_kind, may_be_overload }
     FaultRecord { arm, name, text, victims, from, to, receipt, harm }
     Receipt { took_effect, failed, text }
-    Lane { role, leader, epoch, from, to }
+    LeaderTerm { role, leader, epoch, from, to }
     CheckerResults { acknowledged, unknown, reads, replies, steps, watched, longest_silence_seconds, violations }
     CpuSample { from, to, ran, waited, available }
 

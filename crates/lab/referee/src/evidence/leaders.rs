@@ -8,7 +8,7 @@ use serde::Serialize;
 /// A period in which one process was the leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Lane {
+pub struct LeaderTerm {
     /// The group that the process was the leader of.
     #[serde(rename = "what")]
     pub role: LeaderRole,

@@ -17,5 +17,5 @@ pub use arm::{
 pub use checkers::CheckerResults;
 pub use cpu::CpuSample;
 pub use faults::{FaultRecord, Harm, Receipt};
-pub use leaders::{Lane, LeaderRole};
+pub use leaders::{LeaderRole, LeaderTerm};
 pub use requests::{CauseKind, FailedRequest, FailureMode, Requests, TimedRequest};

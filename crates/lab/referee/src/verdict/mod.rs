@@ -45,7 +45,7 @@ use squall_collections::Order;
 pub use unfinished::{Unfinished, pending_work};
 
 use crate::evidence::{
-    ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, Lane, LeaderRole, Problem,
+    ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, LeaderRole, LeaderTerm, Problem,
 };
 use crate::history::{History, World};
 use crate::invariants::{self, Scope};
@@ -161,7 +161,7 @@ pub struct Evidence<'a> {
     /// A description of the first cluster process that exited unexpectedly, if any.
     pub unexpected_exit: Option<String>,
     /// The leaders over time.
-    pub lanes: &'a [Lane],
+    pub terms: &'a [LeaderTerm],
     /// The samples of CPU contention, in order.
     pub cpu: &'a [CpuSample],
 }
@@ -218,7 +218,7 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
             if by_deposed_leader.contains(&violation.revision) {
                 return reasons.add(Outcome::Degraded, two_leaders::describe(violation, evidence.faults));
             }
-            let leader = describe_leader(evidence.lanes, violation.at);
+            let leader = describe_leader(evidence.terms, violation.at);
             let mut rules = invariants::ALL.iter().map(|invariant| &invariant.rule);
             let is_final =
                 rules.any(|rule| rule.name == violation.invariant && matches!(rule.scope, Scope::FinalState));
@@ -300,10 +300,10 @@ fn add_outage_reason(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>
 }
 
 /// Describes the controller leader at time `at`.
-fn describe_leader(lanes: &[Lane], at: Duration) -> String {
-    let mut controllers = lanes.iter().filter(|lane| lane.role == LeaderRole::Controllers && lane.from <= at);
+fn describe_leader(terms: &[LeaderTerm], at: Duration) -> String {
+    let mut controllers = terms.iter().filter(|term| term.role == LeaderRole::Controllers && term.from <= at);
     match controllers.next_back() {
-        Some(lane) => format!("{} was the leader (election {})", lane.leader, lane.epoch),
+        Some(term) => format!("{} was the leader (election {})", term.leader, term.epoch),
         None => "no leader was seen".to_owned(),
     }
 }
@@ -434,7 +434,7 @@ mod tests {
             recorded,
             zombies: Vec::new(),
             unexpected_exit: None,
-            lanes: &[],
+            terms: &[],
             cpu: &[CpuSample { from, to, ran, waited, available }],
         });
         verdict

@@ -22,4 +22,4 @@ mod storage;
 mod verdicts;
 mod world;
 
-pub use run::{Observation, install_driver};
+pub use run::{DRIVER, Observation};

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use squall_api::Kind;
 use squall_client::{Client, Selection};
 use squall_lab::runner::Record;
-use squall_lab::runner::application::{self, Observed};
+use squall_lab::runner::driver::{Driver, Observed};
 use squall_lab::wire_json;
 use squall_objects::ObjectId;
 use tokio::time::sleep;
@@ -45,10 +45,8 @@ impl Observation {
 
 wire_json!(Observation);
 
-/// Lets the scenarios of this process use the step `application`, whose file is a [`Plan`] as JSON.
-pub fn install_driver() {
-    application::install(|file, client| Box::pin(run(file, client)));
-}
+/// Runs the step `application`, whose file is a [`Plan`] as JSON.
+pub const DRIVER: Driver = |file, client| Box::pin(run(file, client));
 
 async fn run(file: &[u8], client: Client) -> anyhow::Result<Observed> {
     let plan: Plan =

@@ -43,7 +43,7 @@ pub async fn run(global: &Global, command: ChaosCommand) -> Result<(), Failure> 
         ChaosCommand::Explain { scenario } => explain(&scenario).map_err(usage_error),
         ChaosCommand::Run(args) => run::run(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
-        ChaosCommand::Sweep(args) => sweep::run(&args, global.namespace.as_deref()).await,
+        ChaosCommand::Sweep(args) => sweep::run(&args, global).await,
         ChaosCommand::Judge(args) => judge(&args, &local_cluster(global)?.dir).await,
         ChaosCommand::Merge(args) => merge::merge(&args),
         ChaosCommand::Replay(args) => replay::replay(args).await,

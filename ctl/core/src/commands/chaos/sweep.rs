@@ -19,7 +19,7 @@ use super::job::{JOURNAL, Log, keep, print_note};
 use super::outputs::{self, Results};
 use super::sweeper::{CellRun, Sweeper};
 use super::usage_error;
-use crate::cli::{SweepArgs, UiArgs};
+use crate::cli::{Global, SweepArgs, UiArgs};
 use crate::commands::ui;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -30,14 +30,14 @@ use crate::output::line_error;
 const PROGRESS_SECONDS: u64 = 15;
 
 /// Runs the command.
-pub async fn run(args: &SweepArgs, namespace: Option<&str>) -> Result<(), Failure> {
+pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
     outputs::check(&args.outputs).map_err(usage_error)?;
     let mut interruption = Interruption::listen()?;
     let interrupted =
         |signal| Failure::error(format!("interrupted by {signal}")).with_code(Outcome::Inconclusive.exit_code());
     let start = Instant::now();
     let (sweeper, mut map) = tokio::select! {
-        prepared = Sweeper::prepare(args, namespace) => prepared.map_err(usage_error)?,
+        prepared = Sweeper::prepare(args, global) => prepared.map_err(usage_error)?,
         signal = interruption.wait() => return Err(interrupted(signal)),
     };
     if let Some(id) = &args.cell {

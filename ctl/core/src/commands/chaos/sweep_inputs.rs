@@ -13,8 +13,7 @@ use squall_sweep::update::Update;
 
 use super::find;
 use super::run::{check_images_of, select_arm};
-use crate::Extension;
-use crate::cli::{Cli, SweepArgs};
+use crate::cli::{Cli, Global, SweepArgs};
 use crate::failure::Failure;
 
 /// How long a command may take in virtual time, and a program in real time.
@@ -22,7 +21,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Returns the updates. The built-in files must have been unpacked into `files`.
-pub async fn updates(args: &SweepArgs, namespace: Option<&str>, files: &Path) -> Result<Vec<Update>, Failure> {
+pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<Vec<Update>, Failure> {
     let mut updates = if args.update.is_empty() {
         let scenario = match &args.scenario {
             Some(name_or_path) => find(name_or_path, files)?,
@@ -32,7 +31,7 @@ pub async fn updates(args: &SweepArgs, namespace: Option<&str>, files: &Path) ->
         check_images_of(&scenario, &name)?;
         Update::of_arms(&select_arm(scenario, &name, args.arm.as_deref())?).map_err(Failure::error)?
     } else {
-        let update = subject(args, namespace).await?.update();
+        let update = subject(args, global).await?.update();
         select_arm(update.setup.clone(), "the command line", args.arm.as_deref())?;
         vec![update]
     };
@@ -57,13 +56,14 @@ pub async fn updates(args: &SweepArgs, namespace: Option<&str>, files: &Path) ->
     Ok(updates)
 }
 
-async fn subject(args: &SweepArgs, namespace: Option<&str>) -> Result<Subject, Failure> {
+async fn subject(args: &SweepArgs, global: &Global) -> Result<Subject, Failure> {
+    let namespace = global.namespace.as_deref();
     let command = step_of(&args.update);
     if !command.is_mutating() {
         return Err(Failure::error("the command changes nothing; name an update, like: apply -f v2.yaml"));
     }
     let fallback = namespace.unwrap_or(if args.check_store { "update" } else { "default" });
-    let manifests = match Extension::installed().filter(|_| !args.filename.is_empty()) {
+    let manifests = match global.extension.filter(|_| !args.filename.is_empty()) {
         Some(extension) => (extension.load_manifests)(&args.filename, fallback).await?,
         None => Manifests::read(&args.filename)?,
     };

@@ -24,7 +24,7 @@ use tempfile::TempDir;
 
 use super::run::{DEFAULT_SEED, mutant_of};
 use super::sweep_inputs;
-use crate::cli::SweepArgs;
+use crate::cli::{Global, SweepArgs};
 use crate::failure::Failure;
 use crate::inputs::checksum;
 
@@ -67,10 +67,10 @@ pub struct CellRun {
 
 impl Sweeper {
     /// Runs each update without faults. Also returns the map, which has no cells yet.
-    pub async fn prepare(args: &SweepArgs, namespace: Option<&str>) -> Result<(Self, Map), Failure> {
+    pub async fn prepare(args: &SweepArgs, global: &Global) -> Result<(Self, Map), Failure> {
         let files = tempfile::tempdir().map_err(Failure::error)?;
         built_in::unpack(files.path())?;
-        let updates = sweep_inputs::updates(args, namespace, files.path()).await?;
+        let updates = sweep_inputs::updates(args, global, files.path()).await?;
         // The steps come from a simulation if possible, so that a cell has the same ID on both backends.
         let first_backend = match updates.iter().find_map(|it| it.with(&[], Size::Full)[1].needs_processes()) {
             None => Backend::Simulation,
@@ -87,7 +87,7 @@ impl Sweeper {
             let grid = sweeper.record(update, args, first_backend).await.context(operation);
             grids.push(grid.map_err(|error| Failure::error(sweeper.secrets.mask(&format!("{error:#}"))))?);
         }
-        let arguments = sweep_inputs::arguments(args, namespace);
+        let arguments = sweep_inputs::arguments(args, global.namespace.as_deref());
         let selection = arguments.iter().cloned().chain(args.quick.then(|| "--quick".to_owned()));
         let map = Map {
             format_version: Default::default(),

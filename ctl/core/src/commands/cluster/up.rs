@@ -235,7 +235,7 @@ pub fn options_from_topology(topology: &TopologyArgs) -> Result<Options, Failure
         ..Options::default()
     };
     let options = options.with_nodes(topology.nodes.unwrap_or(DEFAULT_NODES));
-    Ok(Options { crowd: (options.crowd || topology.shared) && !topology.processes, ..options })
+    Ok(Options { crowd: (options.crowd || topology.multi_node_kubelet) && !topology.processes, ..options })
 }
 
 fn sorted(parts: &[Part]) -> Vec<Part> {
@@ -250,7 +250,7 @@ fn matches_flags(actual: &Options, requested: &TopologyArgs, expected: &Options)
         && (requested.timing.is_none() || actual.timing == expected.timing)
         && (requested.images.is_none() || actual.images == expected.images)
         && (!requested.processes || !actual.crowd)
-        && (!requested.shared || actual.crowd)
+        && (!requested.multi_node_kubelet || actual.crowd)
         && (!requested.strict_images || actual.strict_images)
         && requested.process_images.is_none_or(|mode| actual.process_images == mode)
         && (!requested.links || actual.links)

@@ -219,7 +219,7 @@ pub(super) async fn wait_until_serving(cluster: &Cluster, members: &[MemberName]
     // A node inside the multi-node kubelet serves once it has been started.
     for member in members.iter().copied().filter(|member| cluster.members().contains(member)) {
         let ask = async || {
-            tokio::time::timeout(REQUEST_TIMEOUT, cluster.switch(member)?.list()).await??;
+            tokio::time::timeout(REQUEST_TIMEOUT, cluster.fault_client(member)?.list()).await??;
             if member.role == Role::Apiserver {
                 client.member_status(&cluster.apiserver_url(member.index)).await?;
             }

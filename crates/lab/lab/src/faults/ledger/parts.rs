@@ -62,7 +62,7 @@ async fn ask(cluster: &Cluster, member: MemberName) -> Vec<Part> {
         ProcessState::Running => {}
     }
     let query = async {
-        let client = cluster.switch(member)?;
+        let client = cluster.fault_client(member)?;
         anyhow::Ok(try_join(client.list(), client.list_pod_faults()).await?)
     };
     let problem = match tokio::time::timeout(QUERY_TIMEOUT, query).await {
@@ -127,7 +127,7 @@ impl Part {
             Some(ProcessState::Stopped) => return cluster.start(self.member).map(|()| back("runs again")),
             Some(ProcessState::Paused) => return cluster.resume(self.member).map(|()| back("has resumed")),
             Some(ProcessState::Running) => return Ok(back("responds")),
-            None if cluster.has(self.member) => cluster.switch(self.member)?.heal(&self.name).await?,
+            None if cluster.has(self.member) => cluster.fault_client(self.member)?.heal(&self.name).await?,
             None => cluster.heal_link_fault(&self.name).await?.unwrap_or_default(),
         };
         let text = if self.is_on_pods { self.receipt.clone() } else { describe_receipt(&receipt, self.unit) };

@@ -1,4 +1,4 @@
-//! Records who the Raft leader and the controller leader are over time. A *lane* is a period with the same leader.
+//! Records who the Raft leader and the controller leader are over time. A *term* is a period with the same leader.
 //!
 //! The controller leader comes from the recorded changes of its Lease. The Raft leader is not visible in the store, so
 //! it is polled: often while an election is likely, and otherwise rarely.
@@ -12,7 +12,7 @@ use squall_api::apps::v1::ReplicaSet;
 use squall_cluster::{MemberName, leaders};
 use squall_platform::is_simulated;
 use squall_platform::task::JoinSet;
-use squall_referee::evidence::{Lane, LeaderRole};
+use squall_referee::evidence::{LeaderRole, LeaderTerm};
 use squall_referee::history::{RevisionSample, Subject, World};
 use squall_server::flags::LEASE;
 use squall_server::lean;
@@ -40,8 +40,8 @@ pub struct LeaderRecorder {
 
 #[derive(Default)]
 struct LeaderLog {
-    raft: Vec<Lane>,
-    controllers: Vec<Lane>,
+    raft: Vec<LeaderTerm>,
+    controllers: Vec<LeaderTerm>,
     samples: Vec<RevisionSample>,
 }
 
@@ -59,11 +59,11 @@ pub fn start(runner: Arc<Runner>, apiservers: usize) -> LeaderRecorder {
 
 impl LeaderRecorder {
     /// Stops recording. Returns the periods of each leader, and timed samples of the Raft leader's store revision.
-    pub async fn finish(mut self) -> (Vec<Lane>, Vec<RevisionSample>) {
+    pub async fn finish(mut self) -> (Vec<LeaderTerm>, Vec<RevisionSample>) {
         self.tasks.shutdown().await;
         let LeaderLog { mut raft, mut controllers, samples } = std::mem::take(&mut *self.log.lock());
-        for lane in raft.last_mut().into_iter().chain(controllers.last_mut()) {
-            lane.to = self.runner.now();
+        for term in raft.last_mut().into_iter().chain(controllers.last_mut()) {
+            term.to = self.runner.now();
         }
         ([raft, controllers].concat(), samples)
     }
@@ -117,9 +117,9 @@ async fn follow_lease(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infall
 }
 
 /// Extends the periods of the controller leaders to the state at a time.
-pub fn observe_controllers(lanes: &mut Vec<Lane>, world: &World, at: Duration) {
+pub fn observe_controllers(terms: &mut Vec<LeaderTerm>, world: &World, at: Duration) {
     if let Some((member, epoch)) = elected(world) {
-        extend(lanes, LeaderRole::Controllers, member.to_string(), epoch, at);
+        extend(terms, LeaderRole::Controllers, member.to_string(), epoch, at);
     }
 }
 
@@ -131,7 +131,7 @@ fn elected(world: &World) -> Option<(MemberName, u64)> {
 }
 
 async fn publish_views(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infallible {
-    let leader = |lanes: &[Lane]| lanes.last().map(|lane| lane.leader.clone()).unwrap_or_default();
+    let leader = |terms: &[LeaderTerm]| terms.last().map(|term| term.leader.clone()).unwrap_or_default();
     loop {
         tokio::time::sleep(VIEW_INTERVAL).await;
         let raft = leader(&log.lock().raft);
@@ -140,16 +140,16 @@ async fn publish_views(runner: Arc<Runner>, log: Arc<Mutex<LeaderLog>>) -> Infal
     }
 }
 
-/// Extends the current lane, or starts a new one.
-fn extend(lanes: &mut Vec<Lane>, role: LeaderRole, leader: String, epoch: u64, now: Duration) {
-    let last = lanes.iter_mut().rev().find(|lane| lane.role == role);
+/// Extends the current term, or starts a new one.
+fn extend(terms: &mut Vec<LeaderTerm>, role: LeaderRole, leader: String, epoch: u64, now: Duration) {
+    let last = terms.iter_mut().rev().find(|term| term.role == role);
     match last {
-        Some(lane) if lane.leader == leader && lane.epoch == epoch => lane.to = now,
-        Some(lane) => {
-            lane.to = now;
-            lanes.push(Lane { role, leader, epoch, from: now, to: now });
+        Some(term) if term.leader == leader && term.epoch == epoch => term.to = now,
+        Some(term) => {
+            term.to = now;
+            terms.push(LeaderTerm { role, leader, epoch, from: now, to: now });
         }
-        None => lanes.push(Lane { role, leader, epoch, from: now, to: now }),
+        None => terms.push(LeaderTerm { role, leader, epoch, from: now, to: now }),
     }
 }
 
@@ -158,13 +158,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lane_ends_when_leader_changes() {
-        let mut lanes = Vec::new();
+    fn term_ends_when_leader_changes() {
+        let mut terms = Vec::new();
         let seen = [("a", 1, 1), ("a", 1, 2), ("", 0, 3), ("b", 2, 4), ("b", 2, 6)];
         for (leader, epoch, at) in seen {
-            extend(&mut lanes, LeaderRole::Raft, leader.to_owned(), epoch, Duration::from_secs(at));
+            extend(&mut terms, LeaderRole::Raft, leader.to_owned(), epoch, Duration::from_secs(at));
         }
-        let lasted: Vec<_> = lanes.iter().map(|lane| (lane.leader.as_str(), (lane.to - lane.from).as_secs())).collect();
+        let lasted: Vec<_> = terms.iter().map(|term| (term.leader.as_str(), (term.to - term.from).as_secs())).collect();
         assert_eq!(lasted, [("a", 2), ("", 1), ("b", 2)]);
     }
 }
