@@ -9,6 +9,9 @@ use crate::evidence::{ArmRecord, FaultRecord, StepRecord};
 /// How long after its end a fault may still cause failures.
 const FAULT_AFTEREFFECT: Duration = Duration::from_secs(3);
 
+/// The description of a cause that was not found.
+pub const UNKNOWN: &str = "an unknown cause";
+
 /// A period of time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
@@ -41,7 +44,7 @@ pub fn pod_loss_cause(
 pub fn fallback(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span) -> String {
     let last_change = arm.and_then(|arm| last_change(&arm.steps, during.to));
     let fault = || latest_fault(faults, during, |_| true).map(describe_fault);
-    last_change.or_else(fault).unwrap_or_else(|| "an unknown cause".to_owned())
+    last_change.or_else(fault).unwrap_or_else(|| UNKNOWN.to_owned())
 }
 
 /// Returns the most recently injected fault that matches `predicate` and was active during the span or shortly before.

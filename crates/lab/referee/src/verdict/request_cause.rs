@@ -152,8 +152,11 @@ impl<'a> CauseFinder<'a> {
     fn gap(&self, Span { from, to }: Span) -> Option<Cause> {
         let outage =
             self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + self.endpoint_propagation)?;
-        let text =
-            format!("a gap in which {} had no ready endpoint, caused by {}", outage.service, outage.attributed_to);
+        let gap = format!("a gap in which {} had no ready endpoint", outage.service);
+        let text = match outage.attributed_to.as_str() {
+            cause::UNKNOWN => gap,
+            cause => format!("{gap}, caused by {cause}"),
+        };
         Some(Cause::certain(CauseKind::Gap, text))
     }
 

@@ -196,8 +196,7 @@ const APPLICATION: CheckText = CheckText {
         scripts, Jobs, stored data, workers with background tasks, or a quorum",
     problem: "Workloads that each work alone can fail together: an address is wrong, a wait never ends, or data is \
         not where a new pod looks for it. See [the application](../../concepts/manifest-tests.md#the-application).",
-    limits: "The check needs the simulation, so it is skipped for a target with real programs or images. Its runs \
-        cannot be exported as scenario files.",
+    limits: "The check needs the simulation, so it is skipped for a target with real programs or images.",
 };
 
 const COLD_START: CheckText = CheckText {
