@@ -423,10 +423,10 @@ mod tests {
 
     #[test]
     fn reference_has_row_for_each_fault() {
-        let reference = include_str!("../../../../../docs/reference/scenarios.md");
+        let reference = include_str!("../../../../../docs/reference/faults.md");
         for info in all() {
             let expected = format!("| `{}: {}` | {} |", info.key, info.form, info.effect);
-            assert!(reference.contains(&expected), "docs/reference/scenarios.md has no row\n{expected}");
+            assert!(reference.contains(&expected), "docs/reference/faults.md has no row\n{expected}");
         }
     }
 }
