@@ -1,7 +1,7 @@
 //! A separate thread for heavy writes. These are writes of large objects, which take many milliseconds of CPU time. The
 //! main thread serves everything else, including Raft and health checks, so a heavy write cannot delay heartbeats and
 //! cost the Raft leader its leadership. Light writes stay on the main thread, because switching threads adds 10% to
-//! their latency (docs/reference/benchmarks.md).
+//! their latency (docs/reference/evidence.md).
 
 use std::thread;
 

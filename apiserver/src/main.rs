@@ -5,7 +5,7 @@ use std::process::ExitCode;
 use mimalloc::MiMalloc;
 
 /// mimalloc replaces glibc's allocator, with which a busy apiserver spends more than a quarter of its time allocating
-/// (docs/reference/benchmarks.md).
+/// (docs/reference/evidence.md).
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

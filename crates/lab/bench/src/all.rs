@@ -283,7 +283,7 @@ mod tests {
 
     #[test]
     fn startup_table_replaces_same_rows_in_manual() {
-        let page = include_str!("../../../../docs/reference/benchmarks.md");
+        let page = include_str!("../../../../docs/reference/evidence.md");
         let mut table = Table { name: Benchmark::Startup.name(), reference_seconds: Vec::new(), metrics: Vec::new() };
         for prefix in ["", "`--shared`: "] {
             let report = startup::Report {

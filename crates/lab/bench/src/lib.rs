@@ -1,5 +1,5 @@
 //! The benchmarks of `squall bench`. Each benchmark starts its own cluster and returns a serializable report, which
-//! `ctl` prints. The measured figures are in `docs/reference/benchmarks.md`.
+//! `ctl` prints. The measured figures are in `docs/reference/evidence.md`.
 //!
 //! This crate is internal to Squall and has no stable API.
 //!
