@@ -1,5 +1,5 @@
 //! The Raft log on disk. The log consists of files called segments, and a segment consists of checksummed frames. All
-//! writes that are waiting go into one frame, which needs one fsync. `docs/decisions/0001-own-log.md` explains why
+//! writes that are waiting go into one frame, which needs one fsync. `docs/decisions/index.md` explains why
 //! Squall has its own log.
 //!
 //! - `frame` defines the frame format, `record` defines the content of a frame, and `segment` defines the file header.

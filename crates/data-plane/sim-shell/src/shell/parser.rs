@@ -1,7 +1,7 @@
 //! The parser for lists, pipelines and compound commands. `lexer` reads the words.
 //!
 //! Each character is read once and nesting is bounded, so parsing takes linear time for any script.
-//! `docs/decisions/0015-own-shell-parser.md` explains why no library is used.
+//! `docs/decisions/index.md` explains why no library is used.
 
 use std::sync::Arc;
 
