@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use squall_api::core::v1::{PodSpec, ServicePort, ServiceSpec};
+use squall_api::core::v1::{Container, PodSpec, ServicePort, ServiceSpec};
 use squall_api::labels::Labels;
 
 use crate::knowledge::NAMES;
@@ -45,7 +45,7 @@ impl Selected<'_> {
         let Some((own, other)) = self.pod.containers.first().zip(server.pod.containers.first()) else { return false };
         let is_other_image = repository_name(&own.image) != repository_name(&other.image);
         let has_other_port = declared(self.pod).any(|port| !is_operational_port(&port.name));
-        let is_other_program = is_other_image || own.command != other.command;
+        let is_other_program = is_other_image || own.command != other.command || !subcommand(own).eq(subcommand(other));
         let is_version = words(self.name).any(|word| NAMES.versions.contains(word) || is_numbered(word));
         (is_other_image && has_other_port)
             || (declaring.is_some() && is_other_program && !is_version && !is_mentioned())
@@ -99,6 +99,11 @@ pub fn has_typo(selector: &Labels, labels: &Labels) -> bool {
 #[must_use]
 pub fn name_stem(name: &str) -> &str {
     NAMES.kind_suffixes.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name)
+}
+
+/// Returns the arguments before the first option. They select what a program does, whereas options configure it.
+fn subcommand(container: &Container) -> impl Iterator<Item = &String> {
+    container.args.iter().take_while(|word| !word.starts_with('-'))
 }
 
 fn words(text: &str) -> impl Iterator<Item = &str> {

@@ -70,6 +70,14 @@ syncs a; commit
 syncs renamed; change; has 'exit 1' 'Kustomization a, which does not exist'
 syncs a 'dependsOn: [{name: b}]'; change; has 'exit 1' 'cycle'
 syncs a 'interval: 1m'; change; has 'exit 0'
+syncs a 'dependsOn: [{name: infra}]'; change; has 'exit 0' 'unless another repository defines it'
+syncs 'a, namespace: own'; commit
+syncs 'a, namespace: own' 'dependsOn: [{name: a, namespace: other}]'; change; has 'exit 0' 'unless another repository'
+
+## The repository from which Flux starts has every dependency
+put sync/a.yaml "$(kustomization 'flux-system, namespace: flux-system' 'path: sync')"
+sync() { put sync/b.yaml "$(kustomization 'b, namespace: flux-system' "path: apps, targetNamespace: b, $1")"; }
+sync; commit; sync 'dependsOn: [{name: infra}]'; change; has 'exit 1' 'Kustomization infra, which does not exist'
 
 ## A HelmRelease waits for another
 releases() { overlay "$1" "$(release "$2" 'sourceRef: {kind: GitRepository, name: a}' "$3")" 'namespace: a'; }

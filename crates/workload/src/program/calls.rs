@@ -1,14 +1,18 @@
 //! Finds the addresses that a container connects to, by reading its settings: variables, arguments and mounted files.
+//!
+//! [`addresses`] is strict, because the simulation makes each of these calls and reports its failure.
+//! [`possible_hosts`] reads the same words leniently, for callers that keep only the names of existing Services.
 
 use std::collections::BTreeSet;
 
+use squall_api::core::v1::Probe;
 use squall_objects::hosts::{Hosts, is_local};
 
 use super::model::{Address, Call};
 use super::work::migrates;
 use crate::content::json::text;
 use crate::fact::Premise;
-use crate::knowledge::PROGRAMS;
+use crate::knowledge::{COMMANDS, PROGRAMS};
 use crate::port_names::is_operational_port;
 use crate::release::{ComponentKind, View};
 use crate::settings::{Origin, Setting, Settings};
@@ -20,6 +24,13 @@ pub(super) const MAX_CALLS: usize = 64;
 const MAX_HOST_LEN: usize = 253;
 /// How many lines of a file may be between a host and its port.
 const MAX_PORT_DISTANCE: usize = 3;
+
+/// A word of a setting, split as if it were an address.
+struct Token<'a> {
+    scheme: Option<&'a str>,
+    host: &'a str,
+    port: Option<&'a str>,
+}
 
 /// Returns the calls of a container. `local_ports` are the ports of the pod's other containers. If there is an old
 /// version, these ports come from that version.
@@ -126,19 +137,13 @@ pub fn addresses(setting: &Setting, settings: &Settings) -> Vec<Address> {
     }
     let is_host = PROGRAMS.host_words.contains(setting.last_word()) && !setting.value.contains([' ', '=', '/']);
     let takes_bare_host = is_host && !["backend", "broker", "pass", "target"].contains(&setting.last_word());
-    let tokens = setting.value.split([' ', ',', ';', '"', '\'', '[', ']']);
-    let found = tokens.filter_map(|token| {
-        let (scheme, rest) = token.split_once("://").map_or((None, token), |(scheme, rest)| (Some(scheme), rest));
-        let scheme = scheme.and_then(|scheme| scheme.rsplit([':', '=']).next()?.split('+').next());
-        let rest = if scheme == Some("dns") { rest.trim_start_matches('/') } else { rest };
-        let authority = rest.rsplit('@').next()?.split(['/', '?']).next()?.rsplit('=').next()?;
-        let authority = authority.strip_prefix("tcp(").map_or(authority, |inner| inner.trim_end_matches(')'));
-        let (host, port) = match (authority.split_once(':'), scheme) {
-            (Some((host, port)), _) => (host, Some(port.parse().ok()?)),
+    let found = tokens(&setting.value).filter_map(|Token { scheme, host, port }| {
+        let port = match (port, scheme) {
+            (Some(port), _) => Some(port.parse().ok()?),
             (None, Some(scheme)) => {
-                (authority, Some(separate_port(setting, settings).unwrap_or(*PROGRAMS.scheme_ports.get(scheme)?)))
+                Some(separate_port(setting, settings).unwrap_or(*PROGRAMS.scheme_ports.get(scheme)?))
             }
-            (None, None) if takes_bare_host => (authority, separate_port(setting, settings)),
+            (None, None) if takes_bare_host => separate_port(setting, settings),
             (None, None) => return None,
         };
         let is_name = (1..=MAX_HOST_LEN).contains(&host.len())
@@ -147,6 +152,33 @@ pub fn addresses(setting: &Setting, settings: &Settings) -> Vec<Address> {
         is_name.then(|| Address { is_secret: setting.is_secret(), ..Address::new(host, port) })
     });
     found.collect()
+}
+
+/// Returns each word of `text` that may be a host, whatever the name of its setting. The text may be a whole file.
+pub fn possible_hosts(text: &str) -> impl Iterator<Item = String> {
+    let words = text.split(|c: char| c.is_whitespace() || "(){}<>|&`".contains(c));
+    words.flat_map(tokens).map(|token| token.host.to_ascii_lowercase())
+}
+
+/// Returns the hosts that the command of an `exec` probe names after an option or in a URL.
+pub fn probed_hosts(probe: &Probe) -> Vec<&str> {
+    let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
+    let words = Vec::from_iter(command.flat_map(|it| it.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()));
+    let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
+    let urls = words.iter().flat_map(|word| tokens(word)).filter(|token| token.scheme.is_some());
+    after_flag.chain(urls.map(|token| token.host)).collect()
+}
+
+fn tokens(text: &str) -> impl Iterator<Item = Token<'_>> {
+    text.split([' ', ',', ';', '"', '\'', '[', ']']).filter_map(|word| {
+        let (scheme, rest) = word.split_once("://").map_or((None, word), |(scheme, rest)| (Some(scheme), rest));
+        let scheme = scheme.and_then(|scheme| scheme.rsplit([':', '=']).next()?.split('+').next());
+        let rest = if scheme == Some("dns") { rest.trim_start_matches('/') } else { rest };
+        let authority = rest.rsplit('@').next()?.split(['/', '?']).next()?.rsplit('=').next()?;
+        let authority = authority.strip_prefix("tcp(").map_or(authority, |inner| inner.trim_end_matches(')'));
+        let (host, port) = authority.split_once(':').map_or((authority, None), |(host, port)| (host, Some(port)));
+        Some(Token { scheme, host, port })
+    })
 }
 
 /// Returns the port setting that belongs to a host setting, such as `DB_PORT` for `DB_HOST`.

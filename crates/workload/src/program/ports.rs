@@ -50,6 +50,11 @@ pub fn expected(view: View<'_>) -> Ports {
         .collect()
 }
 
+/// Returns each number in `text` that may be a port, whatever the name of its setting.
+pub fn mentioned(text: &str) -> impl Iterator<Item = u16> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-').filter_map(|word| word.parse().ok())
+}
+
 /// Returns the local ports in a probe's command, such as 8080 in `localhost:8080`.
 fn called_by(probe: &Probe) -> impl Iterator<Item = u16> {
     let words = probe.handler.exec.iter().flat_map(|exec| &exec.command).flat_map(|it| it.split([' ', '/', '"', '\'']));

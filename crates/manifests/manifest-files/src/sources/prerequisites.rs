@@ -12,6 +12,9 @@ use super::version::Version;
 use super::workload::items;
 use crate::target::{Document, Objection, ObjectionKind, Target, may_share_cluster};
 
+/// The title of the object that `flux bootstrap` creates.
+const BOOTSTRAP: &str = "Kustomization flux-system";
+
 /// An object, and the index of the target that defines it.
 type Placed<'a> = (usize, &'a Document);
 
@@ -58,25 +61,31 @@ fn projects(version: &Version) -> impl Iterator<Item = Placed<'_>> {
 /// Follows `checkDependencies` in `internal/controller/kustomization_controller.go` of fluxcd/kustomize-controller.
 fn unsatisfied_dependencies(version: &Version, old: Option<&Version>) -> Vec<(usize, Objection)> {
     let (objects, former) = (FluxObjects::of(&version.targets), old.map(|old| FluxObjects::of(&old.targets)));
-    // Another repository may define what this one does not.
-    let is_complete = !may_lack_owners(version) && version.records.values().all(|it| it.unresolved.is_empty());
+    // Another repository may define what this one does not, unless Flux starts from this one and all of it was read.
+    let is_complete = objects.by_title.contains_key(BOOTSTRAP)
+        && !may_lack_owners(version)
+        && version.records.values().all(|it| it.unresolved.is_empty());
     let may_be_unrendered = |name: &str| {
         let jobs = version.jobs.iter().map(|job| &job.name).chain(version.unrendered.keys());
         let prints = jobs.filter_map(|job| version.records.get(job)?.print.as_ref());
         prints.filter(|print| print.may_define_releases()).any(|print| print.names(name))
     };
     let mut found = Vec::new();
-    for dependent @ (index, document) in placed(&version.targets).filter(|(_, it)| is_flux_owner(it)) {
+    for (index, document) in placed(&version.targets).filter(|(_, it)| is_flux_owner(it)) {
+        let environment = objects.environment(index);
         for reference in items(&document.json, "/spec/dependsOn") {
             let name = reference["name"].as_str().unwrap_or_default();
             let title = format!("{} {name}", document.kind());
-            let (problem, is_error) = match objects.resolve(dependent, reference) {
+            let (problem, is_error) = match objects.resolve(environment, document, reference) {
                 Some(dependency) if objects.waits_for(dependency, document) => {
                     ("is part of a cycle in `dependsOn`", true)
                 }
                 None if !(name.contains('$') || (document.kind() == "HelmRelease" && may_be_unrendered(name))) => {
-                    let existed = former.as_ref().is_some_and(|it| it.by_title.contains_key(&title));
-                    ("does not exist", is_complete || existed)
+                    let existed = former.as_ref().and_then(|it| it.resolve(environment, document, reference)).is_some();
+                    match is_complete || existed {
+                        true => ("does not exist", true),
+                        false => ("does not exist, unless another repository defines it", false),
+                    }
                 }
                 Some(_) | None => continue,
             };
@@ -104,15 +113,19 @@ impl<'a> FluxObjects<'a> {
         Self { targets, by_title }
     }
 
+    fn environment(&self, index: usize) -> Option<&'a String> {
+        self.targets[index].environment.as_ref()
+    }
+
     /// Returns the object that an entry of `dependsOn` means. Environments that are named after directories may be one cluster,
     /// unless both define the dependent.
-    fn resolve(&self, (index, dependent): Placed<'a>, reference: &Value) -> Option<Placed<'a>> {
-        let environment = |index: usize| self.targets[index].environment.as_ref();
+    fn resolve(&self, own: Option<&String>, dependent: &Document, reference: &Value) -> Option<Placed<'a>> {
+        let environment = |index: usize| self.environment(index);
         let namespace = reference["namespace"].as_str().unwrap_or(dependent.namespace_or(""));
         let all = self.by_title.get(&format!("{} {}", dependent.kind(), reference["name"].as_str()?))?;
         let named = all.iter().filter(|(_, it)| namespace.is_empty() || it.namespace_or(namespace) == namespace);
         let twins = self.by_title.get(&dependent.title())?;
-        let near = named.clone().find(|(other, _)| may_share_cluster(environment(*other), environment(index)));
+        let near = named.clone().find(|(other, _)| may_share_cluster(environment(*other), own));
         near.or_else(|| {
             named.clone().find(|(other, _)| twins.iter().all(|it| environment(it.0) != environment(*other)))
         })
@@ -122,9 +135,10 @@ impl<'a> FluxObjects<'a> {
     /// Whether `start` is `goal`, or depends on it through any chain.
     fn waits_for(&self, start: Placed<'a>, goal: &Document) -> bool {
         let (mut pending, mut visited) = (vec![start], HashSet::new());
-        while let Some(next @ (_, document)) = pending.pop() {
+        while let Some((index, document)) = pending.pop() {
             if visited.insert(std::ptr::from_ref(document)) {
-                pending.extend(items(&document.json, "/spec/dependsOn").iter().filter_map(|it| self.resolve(next, it)));
+                let references = items(&document.json, "/spec/dependsOn").iter();
+                pending.extend(references.filter_map(|it| self.resolve(self.environment(index), document, it)));
             }
         }
         visited.contains(&std::ptr::from_ref(goal))

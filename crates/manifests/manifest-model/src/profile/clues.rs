@@ -8,6 +8,7 @@ use squall_api::core::v1::Container;
 use squall_api::duration;
 use squall_workload::knowledge::COMMANDS;
 use squall_workload::known_images::is_database_proxy;
+use squall_workload::program::ports;
 
 use crate::configuration::Configurations;
 use crate::facts::Shutdown;
@@ -84,8 +85,7 @@ impl Clues {
         let original = lines.join("\n");
         self.add_local_paths(&original);
         let text = original.to_ascii_lowercase();
-        let words = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.');
-        self.numbers.extend(words.filter_map(port));
+        self.numbers.extend(ports::mentioned(&text).map(i32::from));
         for after in LOOPBACK_HOSTS.iter().flat_map(|host| text.split(*host).skip(1)) {
             match port_after_host(after) {
                 Some(number) => drop(self.local_ports.insert(number)),
@@ -206,15 +206,11 @@ fn local_upstream_port(after_option: &str) -> Option<i32> {
 }
 
 fn port_after_host(after_host: &str) -> Option<i32> {
-    port(after_host.strip_prefix(':')?.split(|c: char| !c.is_ascii_digit()).next()?)
+    after_host.strip_prefix(':')?.split(|c: char| !c.is_ascii_digit()).next()?.parse::<u16>().ok().map(i32::from)
 }
 
 fn head(text: &str) -> &str {
     text.char_indices().nth(MAX_VALUE_LEN).map_or(text, |(end, _)| &text[..end])
-}
-
-fn port(word: &str) -> Option<i32> {
-    word.parse::<u16>().ok().map(i32::from)
 }
 
 /// Removes quotes and the separators `-`, `_` and `.`, but keeps decimal points.

@@ -1,5 +1,5 @@
 //! Interprets the arguments, variables and files of a workload. They reveal which Services the workload connects to,
-//! and which ports it may listen on.
+//! and which ports it may listen on. [`calls`] and [`ports`] find the hosts and the ports in a text.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -8,6 +8,7 @@ use squall_lab::scenario::WorkloadKind;
 use squall_objects::hosts::Hosts;
 use squall_workload::knowledge::COMMANDS;
 use squall_workload::probes::probes;
+use squall_workload::program::{calls, ports};
 
 use super::leader_election;
 use crate::configuration::Configurations;
@@ -49,12 +50,8 @@ impl ServiceIndex {
 
 impl Settings {
     fn add_text(&mut self, text: &str, namespace: &str, hosts: &ServiceIndex) {
-        let text = text.to_ascii_lowercase();
-        for word in text.split(|c: char| !c.is_ascii_alphanumeric() && c != '.' && c != '-') {
-            self.services.extend(hosts.resolve(word, namespace));
-            self.ports.extend(word.parse::<u16>().ok());
-        }
-        self.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&text);
+        self.services.extend(calls::possible_hosts(text).filter_map(|host| hosts.resolve(&host, namespace)));
+        self.ports.extend(ports::mentioned(text));
     }
 
     fn merge(&mut self, other: &Self) {
@@ -96,12 +93,6 @@ pub fn probed_among<'a>(
     probed_service(probe, namespace, &ServiceIndex::new(services, candidates)).map(|index| &services[index])
 }
 
-/// Joins a name and its value as `-NAME=VALUE`. Without the leading dash, a variable named `DB` would be read as the
-/// host `db`.
-fn assignment(name: &str, value: &str) -> String {
-    format!("-{}={value}", name.replace(['_', '.'], "-"))
-}
-
 fn workload_settings(
     workload: &WorkloadSpec,
     hosts: &ServiceIndex,
@@ -111,8 +102,9 @@ fn workload_settings(
     let mut settings = Settings::default();
     for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {
         settings.merge(&configurations.read(workload, container, |settings, name, value| {
-            let text = assignment(name, value);
-            settings.add_text(&text, namespace, hosts);
+            settings.add_text(value, namespace, hosts);
+            let text = format!("-{name}={value}").to_ascii_lowercase();
+            settings.uses_sqlite |= COMMANDS.embedded_databases.occurs_in(&text);
             settings.leader_election = settings.leader_election.or_else(|| leader_election::switch(&text));
         }));
         let probed = probes(container).filter_map(|probe| probed_service(probe, namespace, hosts));
@@ -124,10 +116,5 @@ fn workload_settings(
 
 /// Returns the first Service that the command of an `exec` probe names as a host.
 fn probed_service(probe: &Probe, namespace: &str, hosts: &ServiceIndex) -> Option<usize> {
-    let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
-    let words: Vec<&str> =
-        command.flat_map(|word| word.split([' ', '=', '"', '\''])).filter(|word| !word.is_empty()).collect();
-    let after_flag = words.windows(2).filter(|pair| COMMANDS.host_flags.contains(pair[0])).map(|pair| pair[1]);
-    let in_url = words.iter().filter_map(|word| word.split_once("://")?.1.rsplit('@').next()?.split([':', '/']).next());
-    after_flag.chain(in_url).find_map(|host| hosts.resolve(host, namespace))
+    calls::probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
 }
