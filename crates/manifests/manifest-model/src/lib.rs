@@ -54,6 +54,8 @@ mod requests;
 mod rollout;
 mod route_references;
 mod spec;
+#[cfg(any(test, feature = "testing"))]
+pub mod table;
 #[cfg(test)]
 mod tests;
 mod workload;

@@ -43,32 +43,6 @@ fn pod_that_no_stated_node_takes_is_the_users_problem_at_any_size() {
     }
 }
 
-#[test]
-fn class_of_a_claim_follows_the_best_evidence() {
-    let volume = "      volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]\n      containers:";
-    let class = "{apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: fast}, provisioner: \
-                 rancher.io/local-path}";
-    let host_path = "{apiVersion: v1, kind: PersistentVolume, metadata: {name: a}, spec: {storageClassName: fast, \
-                     capacity: {storage: 1Gi}, accessModes: [ReadWriteOnce], hostPath: {path: /a}}}";
-    let stated = "storageClasses: {fast: {volumes: zonal}}";
-    for (cluster, field, other, expected) in [
-        ("{}", "", "", VolumeKind::Attached),
-        ("{}", "storageClassName: fast,", "", VolumeKind::Attached),
-        ("{}", "storageClassName: nfs-client,", "", VolumeKind::Shared),
-        ("{}", "volumeName: elsewhere,", "", VolumeKind::Shared),
-        ("{}", "storageClassName: fast,", class, VolumeKind::Local),
-        (stated, "storageClassName: fast,", class, VolumeKind::Zonal),
-        (stated, "storageClassName: fast,", host_path, VolumeKind::Shared),
-    ] {
-        let claim = format!(
-            "{{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {{name: data}}, spec: {{{field} accessModes: \
-             [ReadWriteOnce], resources: {{requests: {{storage: 1Gi}}}}}}}}"
-        );
-        let model = model(cluster, &edited(&[["      containers:", volume], ["+", &claim], ["+", other]]));
-        assert_eq!(model.workloads[0].placement.disks[0].kind, expected, "{field} {other}");
-    }
-}
-
 fn surveyed() -> ClusterShape {
     let node = |name: &str, taints: Value| -> Node {
         let labels = json!({"kubernetes.io/hostname": name, "topology.kubernetes.io/zone": "a", "spot": "true"});

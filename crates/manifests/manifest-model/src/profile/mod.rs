@@ -17,8 +17,6 @@ pub(super) mod apps;
 pub(super) mod clues;
 pub(super) mod container_analysis;
 pub(super) mod container_roles;
-#[cfg(test)]
-mod container_tests;
 pub(super) mod known_shutdown;
 pub(super) mod leader_election;
 mod lenient_guesses;

@@ -25,15 +25,7 @@ mod transition_findings;
 mod upgrade_case;
 
 #[cfg(test)]
-mod container_tests;
-#[cfg(test)]
-mod custom_kind_tests;
-#[cfg(test)]
 mod deploy_tool_tests;
-#[cfg(test)]
-mod edge_tests;
-#[cfg(test)]
-mod hook_tests;
 #[cfg(test)]
 mod image_tests;
 #[cfg(test)]
@@ -44,8 +36,6 @@ mod properties;
 mod sign_tests;
 #[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod upgrade_tests;
 
 use std::borrow::Cow;
 

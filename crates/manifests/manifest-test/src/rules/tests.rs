@@ -1,148 +1,134 @@
-//! Tests for the manifest mistakes that have no example in a rule's `cases` directory. These tests use invented check
-//! results, so a new example in `cases` is usually better.
+//! Tests for the mistakes and upgrades that have no example in a rule's `cases` directory. Most are in the directory
+//! `tables`. These tests use invented check results, so a new example in `cases` is usually better.
 
 use serde_json::Value;
+use squall_manifest_files::change::Change;
+use squall_manifest_files::deploy_tool::DeployTool;
 use squall_manifest_model::Context;
+use squall_manifest_model::table::{self, Version};
 
 use super::*;
-use crate::finding::{Remedy, Severity};
-use crate::fixtures::{edited, model, target, worst_behaviors, yaml};
+use crate::finding::Remedy;
+use crate::fixtures::{edited, model, upgraded, worst_behaviors};
+use crate::observation::Observation;
+use crate::observation::fixtures::behavior;
 use crate::rule::Property;
-use crate::verification;
+use crate::{existing, verification};
 
-const HOOK: &str = "{sleep: {seconds: 5}}";
-const ONE_POD: [&str; 2] = ["replicas: 3", "replicas: 1"];
-const NO_BUDGET: [&str; 2] =
-    ["maxUnavailable: 1, selector: {matchLabels: {app: web}}", "selector: {matchLabels: {app: x}}"];
-const POD_FIELD: &str = "containers:";
-const SCALED_OBJECT: &str = "{apiVersion: keda.sh/v1alpha1, kind: ScaledObject, spec: {scaleTargetRef: {name: web}}}";
-const UNTESTED: &str = "{apiVersion: example.com/v1, kind: App, spec: {template: {metadata: {labels: {app: web}}}}}";
-const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, \
-    spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
-const VOLUME: [&str; 2] =
-    [POD_FIELD, "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]\n      containers:"];
-
-/// Returns the findings that result if every check goes wrong. Leaves out notes and the catch-all rule `lost-requests`.
-fn findings(model: &Model) -> Vec<Finding> {
-    let mut findings = find(model, &worst_behaviors(model));
-    findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::named("lost-requests"));
-    findings
+/// The field `findings` of a table.
+#[derive(Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+struct Selection {
+    /// Keeps the findings with one of these rules, severities or kinds of remedy.
+    only: Vec<String>,
+    /// Drops the findings with one of these rules, severities or kinds of remedy.
+    without: Vec<String>,
+    limit: Option<usize>,
+    /// The parts that describe a finding. The default is its rule and its severity.
+    show: Option<Vec<String>>,
 }
 
-/// Describes each finding by its rule, severity and kind of remedy.
-fn summary(edits: &[[&str; 2]]) -> String {
-    let describe = |finding: &Finding| {
-        let remedy = match finding.remedy {
-            Remedy::None => "none",
-            Remedy::Fix(_) => "fix",
-            Remedy::Decision { .. } => "decision",
-        };
-        format!("{} {:?} {remedy}", finding.rule, finding.severity).to_lowercase()
+#[test]
+fn tables_pass() {
+    table::run(concat!(env!("CARGO_MANIFEST_DIR"), "/src/rules/tables"), observe);
+}
+
+fn observe(case: &table::Case, tool: DeployTool, name: &str) -> Value {
+    let selection: Selection = serde_json::from_value(case.findings.clone().into()).unwrap();
+    // The findings that result if every check goes wrong.
+    let findings = |model: &Model| selection.select(find(model, &worst_behaviors(model)));
+    let upgrade = || upgraded(&case.text(Version::Old), &case.text(Version::New), tool);
+    let fixed = || {
+        let model = case.model(tool);
+        verification::apply(&model.target, findings(&model).iter().filter_map(Finding::fix))
     };
-    findings(&model(&edited(edits))).iter().map(describe).collect::<Vec<_>>().join(", ")
+    match name {
+        "findings" => selection.describe(&findings(&case.model(tool))),
+        "upgrade-findings" | "compared-findings" => {
+            let model = upgrade();
+            let (transition, behaviors) =
+                (Transition::of(&model).unwrap(), vec![Behavior::default(); model.workloads.len()]);
+            let mut found = find_in_upgrade(&transition, &behaviors, Check::ALL, &[]);
+            if name == "compared-findings" {
+                existing::Observed { transition: &transition, before: &[], after: &[] }.compare(Vec::new(), &mut found);
+            }
+            selection.describe(&selection.select(found))
+        }
+        "unaffected" => upgrade().upgrade.unwrap().unaffected.into_iter().collect(),
+        "findings-after-fixes" => {
+            let model = Model::new(fixed(), &Context::default());
+            assert_eq!(model.problems, [], "{case:?}");
+            selection.describe(&findings(&model))
+        }
+        // Any other name is a JSON pointer into the list of the fixed documents.
+        _ => Value::from_iter(fixed().documents.into_iter().map(|it| it.json)).pointer(name).cloned().unwrap(),
+    }
 }
 
-/// Returns a field of a document after all fixes.
-fn fixed(edits: &[[&str; 2]], document: usize, pointer: &str) -> Value {
-    let model = model(&edited(edits));
-    let target = verification::apply(&model.target, findings(&model).iter().filter_map(Finding::fix));
-    target.documents[document].json.pointer(pointer).cloned().unwrap_or_default()
+impl Selection {
+    fn select(&self, mut findings: Vec<Finding>) -> Vec<Finding> {
+        findings.retain(|finding| {
+            let is_in =
+                |list: &[String]| ["rule", "severity", "remedy"].iter().any(|it| list.contains(&part(finding, it)));
+            (self.only.is_empty() || is_in(&self.only)) && !is_in(&self.without)
+        });
+        findings.truncate(self.limit.unwrap_or(usize::MAX));
+        findings
+    }
+
+    fn describe(&self, findings: &[Finding]) -> Value {
+        let names = self.show.clone().unwrap_or_else(|| vec!["rule".to_owned(), "severity".to_owned()]);
+        let describe =
+            |finding| Vec::from_iter(names.iter().map(|name| part(finding, name))).join(" ").trim().to_owned();
+        Vec::from_iter(findings.iter().map(describe)).join(", ").into()
+    }
+}
+
+fn part(finding: &Finding, name: &str) -> String {
+    let (remedy, changes) = match &finding.remedy {
+        Remedy::None => ("none", &[][..]),
+        Remedy::Fix(fix) => ("fix", &fix.changes[..]),
+        Remedy::Decision { changes, .. } => ("decision", &changes[..]),
+    };
+    match name {
+        "rule" => finding.rule.to_string(),
+        "severity" => format!("{:?}", finding.severity).to_lowercase(),
+        "status" => format!("{:?}", finding.status).to_lowercase(),
+        "remedy" => remedy.to_owned(),
+        "cause" => finding.cause.rsplit('/').next().unwrap().to_owned(),
+        "line" => finding.location.line.to_string(),
+        "message" => finding.message.clone(),
+        "details" => finding.details.join("\n"),
+        "change" => match changes.first() {
+            Some(Change::Set { document, pointer, .. }) => format!("/{document}{pointer}"),
+            other => other.map(|change| format!("{change:?}")).unwrap_or_default(),
+        },
+        _ => panic!("no part of a finding is named {name}"),
+    }
 }
 
 #[test]
-fn each_mistake_is_found_by_its_rule_and_by_no_other() {
-    let cases: &[(&[[&str; 2]], &str)] = &[
-        (&[], ""),
-        (&[[HOOK, "{sleep: {seconds: 3}}"]], "pre-stop advice fix"),
-        (&[["{maxUnavailable: 1", "{minAvailable: 4"]], "blocking-budget error decision"),
+fn note_says_how_many_users_a_broken_version_reaches() {
+    for (strategy, expected) in [
+        ("{canary: {}}", "soon reaches all users"),
+        ("{canary: {steps: [{setWeight: 30}, {pause: {}}]}}", "(about 30% of the pods) until it is promoted"),
         (
-            &[
-                ["kind: Deployment", "kind: StatefulSet"],
-                ["replicas: 3", "replicas: 2"],
-                ["{maxUnavailable: 1", "{minAvailable: 2"],
-            ],
-            "blocking-budget error decision",
+            "{canary: {steps: [{setWeight: 1}, {pause: {duration: 1h}}]}}",
+            "(one pod in 4, though its weight is 1%) for 1h",
         ),
-        (&[["replicas: 3", "paused: false"], ["+", SCALED_OBJECT]], "replicas advice decision"),
         (
-            &[ONE_POD, ["{maxUnavailable: 1", "{minAvailable: 1"]],
-            "replicas error decision, blocking-budget error decision",
+            "{canary: {trafficRouting: {}, steps: [{setWeight: 1}, {pause: {duration: 5}}, {setWeight: 9}, {analysis: {}}]}}",
+            "(9% of the requests) until its analysis ends",
         ),
-        (&[["topologySpreadConstraints:", "#"]], "spread advice fix"),
-        (&[ONE_POD, VOLUME, ["+", CLAIM]], "shared-disk advice decision"),
-    ];
-    for (edits, expected) in cases {
-        assert_eq!(summary(edits), *expected, "{edits:?}");
+        ("{blueGreen: {activeService: web}}", "soon reaches all users"),
+        ("{blueGreen: {activeService: web, autoPromotionEnabled: false}}", "no users until it is promoted"),
+    ] {
+        let kind = ["apps/v1\nkind: Deployment", "argoproj.io/v1alpha1\nkind: Rollout"];
+        let rollout = edited(&[kind, ["replicas: 3", &format!("replicas: 3\n  strategy: {strategy}")]]);
+        let found = find(&model(&rollout), &[behavior([(Check::Errors, Observation::default())])]);
+        let note = found.iter().find(|finding| finding.rule == Rule::named("bad-version")).unwrap();
+        assert!(note.message.contains(expected), "{strategy}: {}", note.message);
     }
-}
-
-#[test]
-fn working_manifests_have_no_finding() {
-    let cases: &[&[[&str; 2]]] = &[
-        // A PodDisruptionBudget may also select its pods with `matchExpressions`.
-        &[[
-            "1, selector: {matchLabels: {app: web}}",
-            "1, selector: {matchExpressions: [{key: app, operator: In, values: [web]}]}",
-        ]],
-        // The budget does not block drains, because it also selects the pods of a custom resource that is not tested.
-        &[["{maxUnavailable: 1", "{minAvailable: 4"], ["+", UNTESTED]],
-    ];
-    for edits in cases {
-        assert_eq!(summary(edits), "", "{edits:?}");
-    }
-}
-
-#[test]
-fn new_budget_has_the_selector_an_unused_name_and_no_namespace() {
-    let expected = "{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: web-2}, spec: \
-                    {maxUnavailable: 1, selector: {matchLabels: {app: web}}, unhealthyPodEvictionPolicy: \
-                    AlwaysAllow}}";
-    assert_eq!(fixed(&[NO_BUDGET], 3, ""), yaml(expected));
-    let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {metadata: {labels: {app: \
-               web}}, spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}";
-    assert_eq!(summary(&[NO_BUDGET, ["+", job]]), "shared-selector error decision, budget error decision");
-}
-
-#[test]
-fn no_budget_is_added_beside_one_that_cannot_be_read() {
-    let context = Context { kubernetes_minor: Some(24), ..Context::default() };
-    assert!(findings(&Model::new(target(&edited(&[["policy/v1", "policy/v1beta1"]])), &context)).is_empty());
-}
-
-#[test]
-fn budget_is_added_if_other_budgets_are_duplicates_or_in_another_namespace() {
-    let context = Context { kubernetes_minor: Some(24), ..Context::default() };
-    for (version, metadata) in [("v1", "name: web"), ("v1beta1", "name: old, namespace: other")] {
-        let other = format!(
-            "{{apiVersion: policy/{version}, kind: PodDisruptionBudget, metadata: {{{metadata}}}, spec: \
-             {{maxUnavailable: 1, selector: {{matchLabels: {{app: x}}}}}}}}"
-        );
-        let found = findings(&Model::new(target(&edited(&[NO_BUDGET, ["+", &other]])), &context));
-        assert!(found.iter().any(|finding| finding.rule == Rule::named("budget")), "{other}");
-    }
-}
-
-#[test]
-fn per_zone_deployments_have_no_replicas_or_one_zone_finding() {
-    let pinned = edited(&[ONE_POD, [POD_FIELD, "nodeSelector: {topology.kubernetes.io/zone: a}\n      containers:"]]);
-    let other = pinned.split("---").next().unwrap().replace("{name: web}", "{name: b}").replace("zone: a", "zone: b");
-    assert!(findings(&model(&format!("{pinned}---\n{other}"))).is_empty());
-}
-
-#[test]
-fn fixes_respect_the_fields_around_them() {
-    let no_surge = ["replicas: 3", "replicas: 3\n  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 3}}"];
-    assert_eq!(fixed(&[no_surge], 0, "/spec/strategy/rollingUpdate"), yaml("{maxSurge: 0, maxUnavailable: 1}"));
-    let percent = ["{maxUnavailable: 1", "{minAvailable: 80%, unhealthyPodEvictionPolicy: AlwaysAllow"];
-    let expected = "{minAvailable: 66%, unhealthyPodEvictionPolicy: AlwaysAllow, selector: {matchLabels: {app: web}}}";
-    assert_eq!(fixed(&[percent], 2, "/spec"), yaml(expected));
-    let expected = "{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, \
-                    nodeTaintsPolicy: Honor, labelSelector: {matchLabels: {app: web}}, matchLabelKeys: \
-                    [pod-template-hash]}";
-    assert_eq!(
-        fixed(&[["topologySpreadConstraints:", "#"]], 0, "/spec/template/spec/topologySpreadConstraints/0"),
-        yaml(expected)
-    );
 }
 
 #[test]
