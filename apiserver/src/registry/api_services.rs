@@ -11,8 +11,7 @@ use super::Registry;
 use crate::keys;
 use crate::store::{Entry, State};
 
-/// The label of the APIServices that the apiserver creates. It is `onstart` for a built-in version, and `true` for a
-/// version that only CRDs define.
+/// The label of the APIServices that the apiserver creates. It is `onstart` for a built-in group, and `true` for CRDs.
 const MANAGED_LABEL: &str = "kube-aggregator.kubernetes.io/automanaged";
 const GROUP: &str = "apiregistration.k8s.io";
 /// The priority of a group that CRDs define.
@@ -74,14 +73,9 @@ fn decode(entry: &Entry) -> Result<ApiService, Error> {
 
 /// Returns the APIServices of the built-in groups. As in Kubernetes, the group of APIServices has none.
 pub(super) fn built_in_api_services() -> Vec<Object> {
-    let versions: BTreeSet<(&str, &str)> = built_in_versions().filter(|(group, _)| *group != GROUP).collect();
-    versions.into_iter().map(|(group, version)| local(group, version).into()).collect()
-}
-
-/// Returns the built-in groups with their versions. A pair may be repeated.
-fn built_in_versions() -> impl Iterator<Item = (&'static str, &'static str)> {
     let of_kinds = Kind::ALL.iter().map(|kind| (kind.info().group, kind.info().version));
-    PRIORITIES.iter().map(|(group, _)| (*group, "v1")).chain(of_kinds)
+    let all: BTreeSet<(&str, &str)> = PRIORITIES.iter().map(|(group, _)| (*group, "v1")).chain(of_kinds).collect();
+    all.into_iter().filter(|(group, _)| *group != GROUP).map(|(group, version)| local(group, version).into()).collect()
 }
 
 fn local(group: &str, version: &str) -> ApiService {
@@ -101,8 +95,7 @@ fn local(group: &str, version: &str) -> ApiService {
     };
     let mut api = ApiService { spec, ..ApiService::default() };
     api.metadata.name = format!("{version}.{group}");
-    let is_built_in = built_in_versions().any(|known| known == (group, version));
-    api.metadata.labels.insert(MANAGED_LABEL.to_owned(), if is_built_in { "onstart" } else { "true" }.to_owned());
+    api.metadata.labels.insert(MANAGED_LABEL.to_owned(), priority.map_or("true", |_| "onstart").to_owned());
     api
 }
 
@@ -129,18 +122,6 @@ impl Registry {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn only_built_in_versions_outlive_their_crds() {
-        for (group, version, label) in [
-            ("networking.k8s.io", "v1", "onstart"),
-            ("autoscaling", "v2", "onstart"),
-            ("networking.k8s.io", "v1alpha1", "true"),
-            ("example.com", "v1", "true"),
-        ] {
-            assert_eq!(local(group, version).metadata.labels[MANAGED_LABEL], label, "{version}.{group}");
-        }
-    }
 
     #[test]
     fn every_built_in_group_has_a_priority() {

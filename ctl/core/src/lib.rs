@@ -7,7 +7,6 @@ mod commands;
 pub mod context;
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulated command reads no URLs")]
 mod download;
-mod extension;
 pub mod failure;
 pub mod inputs;
 pub mod interruption;
@@ -29,9 +28,9 @@ use std::process::ExitCode;
 
 use tokio::runtime::Builder;
 
+pub use cli::Extension;
 use cli::{Cli, Command};
 pub use commands::require_linux;
-pub use extension::Extension;
 pub use simulation::simulated;
 pub use squall_sweep::subject::Manifests as SweepManifests;
 

@@ -8,9 +8,9 @@ use clap::{Arg, ArgAction, Command};
 use squall_cluster::own_name;
 use squall_lab::help::examples;
 
+use super::extension::Extension;
 use super::scope::hide_unused_flags;
 use super::tools::{definition, not_in_this_build};
-use crate::Extension;
 
 /// Examples for the main jobs, without the binary name.
 const GETTING_STARTED: [(&str, &str); 4] = [

@@ -5,9 +5,9 @@ use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use squall_api::spelling::nearest;
 
+use super::extension::Extension;
 use super::help::is_kubectl_command;
 use super::{command, kubectl_flags};
-use crate::Extension;
 
 /// The kubectl commands that Squall does not implement.
 const KUBECTL_ONLY_COMMANDS: [&str; 30] = [

@@ -5,6 +5,7 @@ mod chaos;
 mod cluster;
 mod create;
 mod data;
+mod extension;
 mod fault;
 mod grpc;
 mod help;
@@ -58,6 +59,7 @@ pub use data::{
     CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand, CreateTlsSecretArgs,
     EntryArgs,
 };
+pub use extension::Extension;
 pub use fault::{ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 pub use grpc::GrpcCommand;
 pub use help::{DEFINITION, command};
@@ -136,7 +138,7 @@ pub struct Global {
     pub is_kubectl_plugin: bool,
     /// What the full command line adds, unless this is `squall-lite` or a simulated command.
     #[arg(skip)]
-    pub extension: Option<&'static crate::Extension>,
+    pub extension: Option<&'static Extension>,
 }
 
 #[derive(Debug, Subcommand)]

@@ -7,11 +7,11 @@ use std::time::Duration;
 use clap::{ArgMatches, FromArgMatches};
 use squall_api::duration;
 
+use super::extension::Extension;
 use super::{
     ChangeCommand, ChaosCommand, Cli, Command, CreateCommand, FaultCommand, Intent, Scope, command, definition,
     get_matches, scope,
 };
-use crate::Extension;
 
 /// The name under which kubectl looks for the plugin.
 const PLUGIN_NAME: &str = "kubectl-why";

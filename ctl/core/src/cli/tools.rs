@@ -5,7 +5,7 @@ use clap::{Arg, ArgMatches, Args, Command, CommandFactory, FromArgMatches};
 use squall_cluster::own_name;
 
 use super::Cli;
-use crate::Extension;
+use super::extension::Extension;
 
 const TOOLS: [&str; 4] = ["bench", "envtest", "explore", "test"];
 

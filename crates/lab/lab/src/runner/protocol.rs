@@ -206,6 +206,7 @@ mod tests {
             seed: Some(u64::MAX),
             history_hash: "00ff".to_owned(),
             application: Some("{}".to_owned()),
+            client: None,
             differences: vec!["none".to_owned()],
             writes: Vec::new(),
             ready_seconds: 0.1,

@@ -82,7 +82,10 @@ impl DetachedMount {
             let flags = MoveMountFlags::MOVE_MOUNT_F_EMPTY_PATH | MoveMountFlags::MOVE_MOUNT_T_SYMLINKS;
             Ok(mount::move_mount(&self.mount, "", CWD, path, flags)?)
         };
-        attach().with_context(|| format!("mounting {}", self.at.display()))
+        attach().with_context(|| match path.read_link() {
+            Ok(target) => format!("mounting {}, which links to {}", self.at.display(), target.display()),
+            Err(_) => format!("mounting {}", self.at.display()),
+        })
     }
 }
 

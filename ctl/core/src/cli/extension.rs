@@ -9,7 +9,7 @@ use futures_util::future::LocalBoxFuture;
 use squall_kubeconfig::{Connection, Target, Warnings};
 use squall_sweep::subject::Manifests;
 
-use crate::cli::Global;
+use super::Global;
 use crate::failure::Failure;
 
 /// Runs the tool with this name.
