@@ -193,6 +193,15 @@ impl Sweeper {
             limits.push(format!("service/{} got no requests: {problem}.", services.remove(index)));
         };
         let client = self.check(&record)?;
+        let mut without_faults = Finding::of(&record, None, &self.secrets);
+        // A short loss can fall between two requests. Every cell that meets it would then blame its fault.
+        if without_faults.outcome == Outcome::Finished && !services.is_empty() && !args.update.is_empty() {
+            let (again, _) = self.run(update.without_faults(size), &other_seed).await?;
+            let again = Finding::of(&again, None, &self.secrets);
+            if again.outcome == Outcome::LostRequests {
+                without_faults = again;
+            }
+        }
         let goal = Goal::new(&client, &other, &args.ignore);
         let uncompared = Vec::from_iter(goal.uncompared());
         if !uncompared.is_empty() {
@@ -214,7 +223,7 @@ impl Sweeper {
             other_services: loaded.collect(),
             limits: limits.iter().map(|text| self.secrets.mask(text)).collect(),
             without_update: BTreeMap::new(),
-            without_faults: Finding::of(&record, None, &self.secrets),
+            without_faults,
             steps: steps.clone(),
             cells: Vec::new(),
         };
