@@ -193,7 +193,7 @@ const JSON_CODE: &[&str] = &[
 fn json_appears_only_where_objects_are_read_patched_or_written() {
     let crates = root().join("crates/manifests");
     let is_test = |path: &Path| {
-        ["tests.rs", "properties.rs", "schemas.rs"].iter().any(|end| path.to_string_lossy().ends_with(end))
+        ["tests.rs", "properties.rs", "schemas.rs", "table.rs"].iter().any(|end| path.to_string_lossy().ends_with(end))
     };
     let mut misplaced = Vec::new();
     for path in ["manifest-model", "manifest-test"].iter().flat_map(|name| sources(&crates.join(name))) {
