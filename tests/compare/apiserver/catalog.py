@@ -7,7 +7,7 @@ from pathlib import Path
 
 import yaml  # type: ignore[import-untyped]
 
-from edits import Json
+from .edits import Json
 
 OBJECTS = Path(__file__).with_name("objects")
 CUSTOM_GROUP = "compare.example.com"

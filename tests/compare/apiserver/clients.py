@@ -6,9 +6,9 @@ from dataclasses import dataclass
 from typing import IO
 from urllib.parse import urlencode
 
-from catalog import Resource, Schema
-from edits import Edit, Json, lookup
-from steps import METHODS, PATCH_TYPES, Episode, Step
+from .catalog import Resource, Schema
+from .edits import Edit, Json, lookup
+from .steps import METHODS, PATCH_TYPES, Episode, Step
 
 CLIENTS = ["plain", "plain", "go", "go-protobuf", "python", "java"]
 JSON = "application/json"

@@ -5,9 +5,9 @@ import json
 import ssl
 from dataclasses import dataclass
 
-from clients import JSON, PROTOBUF, Codec, Request
-from edits import Json, lookup
-from steps import PATCH_TYPES
+from .clients import JSON, PROTOBUF, Codec, Request
+from .edits import Json, lookup
+from .steps import PATCH_TYPES
 
 TIMEOUT_SECONDS = 90
 NO_RESPONSE = 599

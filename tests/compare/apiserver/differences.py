@@ -5,10 +5,10 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from connection import Response
-from edits import Json, lookup
-from normalize import normalize
-from steps import METHODS, Episode, Step
+from .connection import Response
+from .edits import Json, lookup
+from .normalize import normalize
+from .steps import METHODS, Episode, Step
 
 ABSENT = "<absent>"
 OWNERS = "metadata.managedFields"

@@ -5,12 +5,12 @@ import json
 from collections.abc import Iterator
 from random import Random
 
-import options
-from catalog import Resource, schema_of
-from clients import CLIENTS
-from edits import REMOVE, Edit, FieldPath, Json, lookup, pointer
-from mutations import mutate, sites
-from steps import CONTINUE, FIRST_VERSION, PATCH_TYPES, STORED, UID, VERSION, Episode, Step
+from . import options
+from .catalog import Resource, schema_of
+from .clients import CLIENTS
+from .edits import REMOVE, Edit, FieldPath, Json, lookup, pointer
+from .mutations import mutate, sites
+from .steps import CONTINUE, FIRST_VERSION, PATCH_TYPES, STORED, UID, VERSION, Episode, Step
 
 # Shares of the requests, where the default is 1. A CustomResourceDefinition costs kube-apiserver far more than others.
 SHARES = {"Pod": 8, "Service": 3, "Job": 2, "Deployment": 2, "Widget": 2, "CustomResourceDefinition": 0.6}

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from random import Random
 
-from catalog import Schema
-from edits import REMOVE, Edit, FieldPath, Json
+from .catalog import Schema
+from .edits import REMOVE, Edit, FieldPath, Json
 
 WORDS = ["alpha", "beta", "web"]
 STRINGS = [

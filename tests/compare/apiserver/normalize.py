@@ -3,7 +3,7 @@
 import re
 from collections.abc import Iterator
 
-from edits import Json
+from .edits import Json
 
 # Every time in a request is in 2020.
 GENERATED = re.compile(

@@ -1,7 +1,7 @@
 """Tables of request options, valid and slightly wrong. An entry that is repeated is chosen more often."""
 
-from edits import REMOVE, Edit, Json
-from steps import FIRST_VERSION, UID, VERSION
+from .edits import REMOVE, Edit, Json
+from .steps import FIRST_VERSION, UID, VERSION
 
 WRITE = [
     *[{"dryRun": value} for value in ("All", "All", "All", "true")],

@@ -6,11 +6,11 @@ import json
 import time
 from http import HTTPStatus
 
-import clients
-from catalog import Resource
-from connection import Connection, Response
-from edits import Json, lookup
-from steps import CONTINUE, FIRST_VERSION, METHODS, STORED, UID, VERSION, Episode, Step
+from . import clients
+from .catalog import Resource
+from .connection import Connection, Response
+from .edits import Json, lookup
+from .steps import CONTINUE, FIRST_VERSION, METHODS, STORED, UID, VERSION, Episode, Step
 
 # Controllers inside kube-apiserver write the status of these kinds shortly after a client's write.
 SELF_UPDATING = {"CustomResourceDefinition", "APIService"}

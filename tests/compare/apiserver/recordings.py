@@ -7,7 +7,7 @@ import zlib
 from collections.abc import Callable
 from pathlib import Path
 
-from edits import Json
+from .edits import Json
 
 
 class Recordings:

@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from urllib.parse import urlencode
 
-from differences import Difference
-from edits import lookup
-from steps import Episode, Step
+from .differences import Difference
+from .edits import lookup
+from .steps import Episode, Step
 
 KNOWN = Path(__file__).with_name("known")
 MAX_LINE = 420

@@ -2,8 +2,8 @@
 
 from dataclasses import dataclass, field
 
-from catalog import Resource
-from edits import Edit, Json
+from .catalog import Resource
+from .edits import Edit, Json
 
 # Placeholders, which are replaced with values from the same server's earlier responses.
 STORED = "$STORED"

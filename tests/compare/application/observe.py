@@ -6,9 +6,9 @@ from collections.abc import Callable
 from functools import partial
 from http.client import HTTPException
 
-from changes import Change, Outcome
-from cluster import TIERS, Cluster
-from programs.serving import call
+from .changes import Change, Outcome
+from .cluster import TIERS, Cluster
+from .programs.serving import call
 
 VALUE = b"stored by the old version"
 TIMEOUT_SECONDS = 90

@@ -4,7 +4,7 @@ import json
 import subprocess
 from pathlib import Path
 
-from changes import Outcome
+from .changes import Outcome
 
 # The rules that must report new errors for each outcome. Any other new error is a difference.
 RULES: dict[Outcome, set[str]] = {

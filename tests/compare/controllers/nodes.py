@@ -4,8 +4,8 @@ import threading
 from contextlib import suppress
 from datetime import UTC, datetime
 
-from cluster import Cluster, Json
-from generate import NODES
+from .cluster import Cluster, Json
+from .generate import NODES
 
 UNREACHABLE = "node.kubernetes.io/unreachable"
 ZONE_LABEL = "topology.kubernetes.io/zone"

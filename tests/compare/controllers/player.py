@@ -8,10 +8,10 @@ from contextlib import ExitStack
 from dataclasses import dataclass
 from pathlib import Path
 
-import cluster
-from generate import NODE_VERBS, Steps
-from nodes import Zone
-from workload import Workload
+from . import cluster
+from .generate import NODE_VERBS, Steps
+from .nodes import Zone
+from .workload import Workload
 
 SETTLE_LIMIT_SECONDS = 600
 STALL_SECONDS = 90

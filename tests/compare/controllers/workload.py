@@ -6,9 +6,9 @@ two clusters would lose different pods with the same node, because a ReplicaSet 
 
 import itertools
 
-from cluster import Cluster, Json
-from generate import BAD_IMAGES
-from nodes import UNREACHABLE, ZONE_LABEL, Zone, ready_condition
+from .cluster import Cluster, Json
+from .generate import BAD_IMAGES
+from .nodes import UNREACHABLE, ZONE_LABEL, Zone, ready_condition
 
 COST = "controller.kubernetes.io/pod-deletion-cost"
 ANNOTATION = "deployment.kubernetes.io/"

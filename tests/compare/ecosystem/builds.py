@@ -13,7 +13,7 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import Any
 
-from repositories import Repository
+from .repositories import Repository
 
 # Without Squall's own cache, the CPU times of two builds are comparable.
 FLAGS = ["--offline", "--process-images", "off", "--no-real-images", "--no-cache", "--output", "json"]

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from itertools import zip_longest
 from textwrap import indent
 
-from builds import Result
+from .builds import Result
 
 SIGNS = {"+": "appeared", "-": "disappeared", "~": "changed"}
 

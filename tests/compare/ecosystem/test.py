@@ -1,5 +1,4 @@
-#!/usr/bin/env -S python3 -B
-"""Tests the ecosystem check with a real binary: `test.py SQUALL`. Shell scripts stand in for other builds."""
+"""Tests the ecosystem check: `run ecosystem.test SQUALL`. Shell scripts stand in for other builds."""
 
 import shlex
 import subprocess
@@ -90,7 +89,7 @@ class EcosystemTest(unittest.TestCase):
         return str(path)
 
     def _compare(self, old: str, new: str, *flags: str, exit_code: int = 0) -> str:
-        command = [str(Path(__file__).with_name("run")), old, new, str(self.directory), *flags]
+        command = [str(Path(__file__).parents[1] / "run"), "ecosystem", old, new, str(self.directory), *flags]
         process = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False)
         self.assertEqual(process.returncode, exit_code, process.stdout)
         return process.stdout
@@ -98,4 +97,5 @@ class EcosystemTest(unittest.TestCase):
 
 if __name__ == "__main__":
     EcosystemTest.squall = str(Path(sys.argv.pop(1)).absolute())
-    unittest.main()
+    tests = unittest.defaultTestLoader.loadTestsFromTestCase(EcosystemTest)
+    sys.exit(not unittest.TextTestRunner().run(tests).wasSuccessful())

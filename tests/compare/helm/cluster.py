@@ -8,30 +8,20 @@ from http.client import HTTPException, HTTPSConnection
 from pathlib import Path
 from typing import Any
 
-from charts import API_VERSIONS
-from programs import Programs
+from ..programs import Programs
+from .charts import API_VERSIONS
 
 
 class Cluster(Programs):
     """A hook Job succeeds if the objects that its pod needs exist. Otherwise it fails, so Helm need not time out."""
 
-    def start(self, *, is_kubernetes: bool) -> Path:
-        """Start kube-apiserver or Squall's apiserver, and return the path of its kubeconfig."""
-        self._port, process = self._start_kubernetes() if is_kubernetes else self._start_squall()
-        self._context = self._tls()
-        self._wait("kube-apiserver" if is_kubernetes else "apiserver", process, self._is_ready)
+    def serve(self, squall: Path | None) -> Path:
+        """Start the apiserver of `squall`, or else kube-apiserver, and return the path of its kubeconfig."""
+        self._port, process = self.start_squall(squall) if squall else self.start_kubernetes()
+        self._context = self.tls()
+        self.wait("apiserver" if squall else "kube-apiserver", process, self._is_ready)
         threading.Thread(target=self._run_jobs, daemon=True).start()
-        server = {"server": f"https://127.0.0.1:{self._port}", "certificate-authority": "ca.crt"}
-        config = {
-            "clusters": [{"name": "test", "cluster": server}],
-            "users": [{"name": "test", "user": {"client-certificate": "admin.crt", "client-key": "admin.key"}}],
-            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test"}}],
-            "current-context": "test",
-        }
-        path = self._directory / "kubeconfig"
-        path.write_text(json.dumps(config))
-        path.chmod(0o600)
-        return path
+        return self.write_kubeconfig(self._port)
 
     def objects(self, namespace: str) -> list[str]:
         """Return the objects of a namespace, without Helm's records."""

@@ -1,6 +1,6 @@
 """Kills `helm upgrade` after each of its writes to a real kube-apiserver, and compares the results with a sweep.
 
-Usage: python3 interrupt.py SQUALL BINARIES CHART [FLAGS OF THE UPGRADE...]
+Usage: run helm.interrupt SQUALL BINARIES CHART [FLAGS OF THE UPGRADE...]
 
 BINARIES has etcd and kube-apiserver, which are built if they are missing. The `helm` in PATH is used.
 """
@@ -15,7 +15,7 @@ from http.client import HTTPSConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 
-from cluster import Cluster
+from .cluster import Cluster
 
 
 class Proxy(ThreadingHTTPServer):
@@ -85,8 +85,8 @@ def main(squall: str, binaries: str, chart: str, *flags: str) -> int:
     [grid] = json.loads(output)["updates"]
     differences = 0
     with contextlib.ExitStack() as stack:
-        cluster = Cluster(stack, Path(squall), Path(binaries))
-        kubeconfig = cluster.start(is_kubernetes=True)
+        cluster = Cluster(stack, Path(binaries).resolve())
+        kubeconfig = cluster.serve(squall=None)
         for number, (step, cell) in enumerate(zip(grid["steps"], grid["cells"], strict=False), 1):
             request, real = on_kubernetes(cluster, kubeconfig, upgrade, number)
             # The real apiserver has no pods that could lose requests.

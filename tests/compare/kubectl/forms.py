@@ -4,9 +4,9 @@ import json
 import textwrap
 from collections.abc import Callable, Iterator
 
-from apiserver import FAR_FUTURE, HANG_UP, SILENCE, Json, Request, Response, Script, jwt, page, status
-from pki import Pki
-from trial import ERROR, HOME_CONFIG, LISTED, Form
+from .apiserver import FAR_FUTURE, HANG_UP, SILENCE, Json, Request, Response, Script, jwt, page, status
+from .pki import Pki
+from .trial import ERROR, HOME_CONFIG, LISTED, Form
 
 ALICE, BOB = "alice in default", "bob in default"
 ADMIN = {"token": "admin-token"}

@@ -7,10 +7,10 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path
 
-import trial
-from apiserver import Json, Request, Response, item, page, status
-from forms import ADMIN, Files, Forms, credential, first, issuer
-from trial import ERROR, HOME_CONFIG, LISTED, Form, Result
+from . import trial
+from .apiserver import Json, Request, Response, item, page, status
+from .forms import ADMIN, Files, Forms, credential, first, issuer
+from .trial import ERROR, HOME_CONFIG, LISTED, Form, Result
 
 WATCH = "get configmaps -o name --watch"
 WRITES = (

@@ -11,9 +11,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from apiserver import Json, Mock, Request, Script
-from pki import Pki
-from servers import Proxy, serve
+from .apiserver import Json, Mock, Request, Script
+from .pki import Pki
+from .servers import Proxy, serve
 
 LISTED = "configmap/one"
 ERROR = "error"

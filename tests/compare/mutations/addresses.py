@@ -4,8 +4,8 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from application import Application, name_of, namespace_of
-from fields import Edit, Field
+from .application import Application, name_of, namespace_of
+from .fields import Edit, Field
 
 
 @dataclass(frozen=True)

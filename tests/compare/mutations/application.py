@@ -8,8 +8,8 @@ from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
 
-from fields import Field
-from yaml_reader import read
+from .fields import Field
+from .yaml_reader import read
 
 
 @dataclass(frozen=True)

@@ -4,10 +4,10 @@ import json
 from dataclasses import dataclass
 from pathlib import Path
 
-from application import Application, load
-from fields import Edit, Field, FieldPath
-from operators import Operator
-from yaml_writer import Line, render
+from .application import Application, load
+from .fields import Edit, Field, FieldPath
+from .operators import Operator
+from .yaml_writer import Line, render
 
 
 @dataclass(frozen=True)

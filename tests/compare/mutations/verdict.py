@@ -6,8 +6,8 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from mutants import Mutant
-from operators import Label
+from .mutants import Mutant
+from .operators import Label
 
 LOCATION = re.compile(r"[\w./-]+\.yaml:\d+")
 EXIT_USAGE = 2

@@ -5,7 +5,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from fields import Field, FieldPath
+from .fields import Field, FieldPath
 
 PLAIN = re.compile(r"(?!(true|false|yes|no|on|off|null|y|n)$)-*[a-z/][\w./=:-]*(?<!:)", re.IGNORECASE)
 

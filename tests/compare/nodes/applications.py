@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from random import Random
 from typing import Literal
 
-from scenario import REPOSITORY, Json, http_probe, named, present, workload
+from .scenario import REPOSITORY, Json, http_probe, named, present, workload
 
 # How far the second revision gets: it is rolled out, paused with one new pod, paused at once, or held by a quota.
 Course = Literal["rolled-out", "paused", "paused-early", "no-quota"]
@@ -80,7 +80,7 @@ TEMPLATE_MISTAKES = (
 
 def generate(seed: int, index: int) -> Application:
     """Return one application of a seed. The mistakes take turns between a Service, a template and one revision."""
-    random = Random(f"{seed}/{index}")  # noqa: S311
+    random = Random(f"{seed}/{index}")
     first = _objects(random)
     deployment, service = second = deepcopy(first)
     template = deployment["spec"]["template"]

@@ -5,7 +5,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from scenario import RATE, Json
+from .scenario import RATE, Json
 
 # Only the first failures of each probe are kept, because a kubelet limits the rate of its Events.
 MAX_FAILED_PROBES = 3

@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from applications import SERVICE_PORT, Application
-from real import APP, Cluster
-from scenario import CLIENT, SETUP_SECONDS, VICTIM, Json, as_file
+from .applications import SERVICE_PORT, Application
+from .real import APP, Cluster
+from .scenario import CLIENT, SETUP_SECONDS, VICTIM, Json, as_file
 
 # The number of applications that share the cluster at one time.
 BATCH = 20

@@ -8,9 +8,9 @@ from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
 
-from course import Run
-from real import KUBECTL
-from scenario import (
+from .course import Run
+from .real import KUBECTL
+from .scenario import (
     DRAIN,
     LABELS,
     PORT,
@@ -34,7 +34,7 @@ from scenario import (
     sleep_hook,
     workload,
 )
-from score import BRIEF_SECONDS
+from .score import BRIEF_SECONDS
 
 TARGET = "deployment/web"
 ROLLOUT: list[Step] = [roll_out(TARGET), rolled_out(TARGET, 110)]

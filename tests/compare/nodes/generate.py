@@ -2,7 +2,7 @@
 
 from random import Random
 
-from scenario import (
+from .scenario import (
     DRAIN,
     PORT,
     PREFER_VICTIM,
@@ -49,7 +49,7 @@ FAILS_FIFTH_REQUEST: Json = {
 
 def generate(seed: int, index: int) -> Scenario:
     """Return one scenario of a seed. The events take turns, and everything else is random."""
-    random = Random(f"{seed}/{index}")  # noqa: S311
+    random = Random(f"{seed}/{index}")
     event = EVENTS[index % len(EVENTS)]
     kind = random.choice(["Deployment"] * 3 + ["StatefulSet"] + ["DaemonSet"] * (event != "drain"))
     # Before Kubernetes 1.35, a restarted kubelet reports its pods as unready. A second pod prevents a loss.

@@ -8,8 +8,8 @@ import tempfile
 from datetime import datetime
 from pathlib import Path
 
-from course import Run, Write, summarize
-from scenario import (
+from .course import Run, Write, summarize
+from .scenario import (
     CLIENT,
     RATE,
     REPOSITORY,

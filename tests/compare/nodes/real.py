@@ -14,8 +14,8 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from queue import SimpleQueue
 
-from course import Run, Write, summarize
-from scenario import (
+from .course import Run, Write, summarize
+from .scenario import (
     CLIENT,
     PORT,
     RATE,

@@ -4,7 +4,7 @@ from collections import defaultdict
 from dataclasses import dataclass
 from statistics import median
 
-from course import Run
+from .course import Run
 
 # A longer loss of requests is an outage.
 BRIEF_SECONDS = 2

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
 
-from cells import HOST, Client
+from .cells import HOST, Client
 
 # Each old pod should hold a kept connection.
 KEPT_CONNECTIONS = 4

@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-from cells import CLIENTS, HOST, PORT, Client, Json, Setup
-from load import Count, send_grpc, send_http
+from .cells import CLIENTS, HOST, PORT, Client, Json, Setup
+from .load import Count, send_grpc, send_http
 
 # The counts of each run, by the name of the client.
 Runs = dict[str, list[Count]]

@@ -6,7 +6,7 @@ import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
-from cells import CLIENTS, HOOK_SECONDS, Client, Setup
+from .cells import CLIENTS, HOOK_SECONDS, Client, Setup
 
 REQUIRED_PERCENT = 95
 

@@ -1,4 +1,4 @@
-//! Runs the plans of one Rollout in memory, with the actions and the trace format of `tests/compare/argo/run`.
+//! Runs the plans of one Rollout in memory, with the actions and the trace format of `tests/compare/run argo`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,6 @@
 """Mutates ServiceAccounts and RBAC. Each pod that names an account runs a kubectl command that needs its Role."""
 
-from application import Application
-
+from ..application import Application
 from .registry import Edits, harmful, harmless
 
 RBAC = "https://kubernetes.io/docs/reference/access-authn-authz/rbac/"

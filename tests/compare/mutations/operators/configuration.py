@@ -1,7 +1,6 @@
 """Mutates ConfigMaps, Secrets, variables and the references to them."""
 
-from application import Application, name_of
-
+from ..application import Application, name_of
 from .registry import Edits, harmful, harmless
 
 CONFIG_MAPS = "https://kubernetes.io/docs/tasks/configure-pod-container/configure-pod-configmap/"

@@ -1,9 +1,8 @@
 """Mutates the addresses that clients use, and the way in which pods resolve them."""
 
-from addresses import addresses
-from application import Application, name_of, namespace_of
-from fields import misspelled
-
+from ..addresses import addresses
+from ..application import Application, name_of, namespace_of
+from ..fields import misspelled
 from .registry import Edits, harmful, harmless
 
 DNS = "https://kubernetes.io/docs/concepts/services-networking/dns-pod-service/"

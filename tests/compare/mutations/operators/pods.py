@@ -1,7 +1,6 @@
 """Mutates the probes, labels, termination and admission of pods."""
 
-from application import Application, labels_of
-
+from ..application import Application, labels_of
 from .registry import Edits, harmful, harmless
 
 PROBES = "https://kubernetes.io/docs/tasks/configure-pod-container/configure-liveness-readiness-startup-probes/"

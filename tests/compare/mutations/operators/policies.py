@@ -1,7 +1,6 @@
 """Mutates NetworkPolicies, and the labels that they select."""
 
-from application import Application, labels_of
-
+from ..application import Application, labels_of
 from .registry import Edits, harmful, harmless
 
 POLICIES = "https://kubernetes.io/docs/concepts/services-networking/network-policies/"

@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from enum import StrEnum
 
-from application import Application
-from fields import Edit
+from ..application import Application
+from ..fields import Edit
 
 Edits = Iterable[Edit]
 Mutation = Callable[[Application], Edits]

@@ -1,7 +1,6 @@
 """Mutates Ingresses, HTTPRoutes and Istio's routes. Istio's own documentation decides the labels of the latter."""
 
-from application import Application, namespace_of
-
+from ..application import Application, namespace_of
 from .registry import Edits, harmful, harmless
 
 INGRESS = "https://kubernetes.io/docs/concepts/services-networking/ingress/"

@@ -1,7 +1,6 @@
 """Mutates the number of pods, autoscalers and quotas."""
 
-from application import Application, name_of
-
+from ..application import Application, name_of
 from .registry import Edits, harmful, harmless
 
 DEPLOYMENT = "https://kubernetes.io/docs/concepts/workloads/controllers/deployment/"

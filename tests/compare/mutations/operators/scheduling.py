@@ -1,7 +1,6 @@
 """Mutates the fields that decide where and whether a pod is scheduled."""
 
-from application import Application
-
+from ..application import Application
 from .registry import Edits, harmful, harmless
 
 NODES = "https://kubernetes.io/docs/concepts/scheduling-eviction/assign-pod-node/"

@@ -1,7 +1,6 @@
 """Mutates Services, and the container ports to which they refer."""
 
-from application import Application
-
+from ..application import Application
 from .registry import Edits, harmful, harmless
 
 SERVICE = "https://kubernetes.io/docs/concepts/services-networking/service/"

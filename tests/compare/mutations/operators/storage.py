@@ -1,7 +1,6 @@
 """Mutates volumes and their mounts."""
 
-from application import Application
-
+from ..application import Application
 from .registry import Edits, harmful, harmless
 
 VOLUMES = "https://kubernetes.io/docs/concepts/storage/volumes/"

@@ -1,0 +1,1 @@
+"""Comparisons of Squall with other programs. The script `run` starts one of them."""

@@ -1,0 +1,1 @@
+"""Compares the responses of Squall's apiserver with those of kube-apiserver."""

@@ -1,0 +1,1 @@
+"""Compares the check `application` with real programs."""

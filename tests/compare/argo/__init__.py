@@ -1,0 +1,1 @@
+"""Compares the Rollout controller with that of Argo Rollouts."""

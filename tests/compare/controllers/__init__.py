@@ -1,0 +1,1 @@
+"""Compares Squall's controllers with kube-controller-manager."""

@@ -1,0 +1,1 @@
+"""Compares the speed of `squall why` with that of `kubectl describe`."""

@@ -1,0 +1,1 @@
+"""Compares the findings of two builds in real repositories."""

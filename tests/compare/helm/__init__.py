@@ -1,0 +1,1 @@
+"""Compares predicted and swept upgrades with those of Helm."""

@@ -1,1 +1,0 @@
-../apiserver/programs.py

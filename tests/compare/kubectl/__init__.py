@@ -1,0 +1,1 @@
+"""Compares how Squall and kubectl use a kubeconfig."""

@@ -1,0 +1,1 @@
+"""Measures which changes of one field `squall test` notices."""

@@ -1,0 +1,1 @@
+"""Compares the simulated nodes and `squall why` with real nodes."""

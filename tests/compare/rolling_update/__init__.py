@@ -1,0 +1,1 @@
+"""Compares `rolling-update` with that of kubectl 1.17."""

@@ -1,0 +1,1 @@
+"""Compares the predictions of `squall test` with real servers."""

@@ -1,0 +1,1 @@
+"""Compares the public crates with those of earlier releases."""

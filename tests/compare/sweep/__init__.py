@@ -1,0 +1,1 @@
+"""Measures the reliability and the cost of sweeps."""
