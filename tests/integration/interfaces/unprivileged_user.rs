@@ -82,7 +82,8 @@ async fn privileged_port_is_remapped_and_reported() {
     let ip = ctl.succeed("get svc kubia -o jsonpath={.status.loadBalancer.ingress[0].ip}").await.unwrap().stdout;
     let address = if may_listen { format!("{ip}:80") } else { format!("{ip}:40080") };
     assert!(may_listen || event_messages.contains(&format!("{ip}:80 is served at {address}")), "{event_messages}");
-    let response = http_get(&address).unwrap();
+    // The endpoints can lag behind the status of the Deployment, and without one the proxy resets a connection.
+    let response = wait_for("a response", || async { http_get(&address) }).await.unwrap();
     assert!(response.contains("This is v1 running in pod"), "{response}");
     ctl.succeed("cluster down --delete").await.unwrap();
 }
