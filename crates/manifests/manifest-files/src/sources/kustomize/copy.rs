@@ -4,14 +4,19 @@
 //! Squall writes each kustomization file from its parsed form instead of copying it, so that kustomize sees only the
 //! entries that Squall has checked.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::io::Read;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
 
+use parking_lot::Mutex;
+use ring::digest::{Context, SHA256};
 use serde_json::Value;
 use squall_api::manifest;
 use squall_objects::escape::shell_word;
+use tokio::sync::OnceCell;
 
 use super::file::{FILE_NAMES, Kustomization, is_override};
 use crate::boundary::{self, Boundary, Outside};
@@ -25,6 +30,11 @@ const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 const MAX_UNLISTED_ENTRIES: usize = 20_000;
 /// A git setting that makes every `file://` URL fail. It also covers the URLs inside a remote base.
 const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
+
+/// What kustomize has returned in one run, by the hash of its input. Several owners may apply one directory, and most trial
+/// edits leave most overlays as they are.
+#[derive(Debug, Default)]
+pub struct Builds(Mutex<HashMap<Vec<u8>, Arc<OnceCell<Outcome>>>>);
 
 /// Everything that a kustomization is built from. All paths are canonical.
 #[derive(Debug, Clone, Default)]
@@ -154,11 +164,38 @@ impl Inputs {
         self.refused.first().map(|it| outside(&it.path)).or_else(|| self.remotes.iter().find_map(of_remote))
     }
 
-    /// Runs kustomize.
+    /// Runs kustomize, unless it has already built the same input.
     pub(super) async fn build(&self) -> anyhow::Result<Outcome> {
         if let Some(obstacle) = self.obstacle() {
             return Ok(Outcome::Aborted(obstacle));
         }
+        let inputs = self.clone();
+        let hash = match background::run(move || inputs.hash()).await? {
+            Ok(hash) => hash,
+            Err(error) => return Ok(Outcome::Aborted(format!("its files cannot be read: {error}"))),
+        };
+        let outcome = Arc::clone(self.boundary.builds.0.lock().entry(hash).or_default());
+        outcome.get_or_try_init(|| self.run_kustomize()).await.cloned()
+    }
+
+    /// Hashes all that kustomize gets to see.
+    fn hash(&self) -> io::Result<Vec<u8>> {
+        let Self { directory, kustomizations, directories, files, links, remotes, texts, imports, .. } = self;
+        let layout = (directory, kustomizations, directories, files, links, remotes, texts, imports);
+        let mut context = Context::new(&SHA256);
+        context.update(format!("{layout:?}").as_bytes());
+        let mut buffer = vec![0; 64 << 10];
+        for path in files.iter().filter(|it| !kustomizations.contains_key(*it) && !texts.contains_key(*it)) {
+            let mut file = fs::File::open(path)?;
+            context.update(&file.metadata()?.len().to_le_bytes());
+            while let length @ 1.. = file.read(&mut buffer)? {
+                context.update(&buffer[..length]);
+            }
+        }
+        Ok(context.finish().as_ref().to_vec())
+    }
+
+    async fn run_kustomize(&self) -> anyhow::Result<Outcome> {
         let workspace = Workspace::default();
         let root = workspace.directory()?;
         let (inputs, destination) = (self.clone(), root.clone());
@@ -228,4 +265,37 @@ fn local_repository(remote: &str) -> Option<PathBuf> {
 /// Returns where the absolute `path` is in the copy below `root`.
 fn below(root: &Path, path: &Path) -> PathBuf {
     root.join(path.iter().filter(|part| *part != "/" && *part != "..").collect::<PathBuf>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sources::kustomize::Overlay;
+    use crate::sources::tests::Tree;
+
+    #[test]
+    fn build_is_reused_only_for_the_same_input() {
+        let tree = Tree::new(&[
+            ("base/kustomization.yaml", "resources: [web.yaml]"),
+            ("base/web.yaml", "kind: Service"),
+            ("prod/kustomization.yaml", "resources: [../base]"),
+            ("other.yaml", "kind: Secret"),
+        ]);
+        let boundary = tree.boundary();
+        let inputs = || Overlay::customized(&tree.path("prod"), <_>::default(), &boundary).inputs(&boundary);
+        for (file, text, is_same) in [
+            ("other.yaml", "kind: Job", true),
+            ("base/web.yaml", "kind: Ingress", false),
+            ("base/kustomization.yaml", "resources: [web.yaml]\nnamespace: shop", false),
+        ] {
+            let (path, before) = (boundary::resolve(&tree.path(file)), inputs().hash().unwrap());
+            if !is_same {
+                let mut edited = inputs();
+                edited.edit([(path.clone(), text.to_owned())].into()).unwrap();
+                assert_ne!(edited.hash().unwrap(), before, "{file}");
+            }
+            fs::write(path, text).unwrap();
+            assert_eq!(inputs().hash().unwrap() == before, is_same, "{file}");
+        }
+    }
 }

@@ -41,6 +41,7 @@ pub struct Invocation {
 }
 
 /// The result of running a tool.
+#[derive(Debug, Clone)]
 pub enum Outcome {
     /// It succeeded, with this standard output.
     Succeeded(String),
