@@ -188,12 +188,12 @@ impl Adoptee {
             for synced in gitops::synced_directories(&self.object, scope) {
                 let Some(request) = version.request_for(&synced.path) else {
                     // An overlay outside the tested paths may have its bases inside them.
-                    let builds = synced.into_builds(&self.request, &version.found.paths).into_iter();
+                    let builds = synced.into_builds(&self.request, &version.found.paths, &version.overlays).into_iter();
                     self.possible
                         .extend(builds.flat_map(|it| job(Source::Build(Box::new(it)), &self.request).deployed_paths()));
                     continue;
                 };
-                let builds = synced.into_builds(&request, &version.found.paths);
+                let builds = synced.into_builds(&request, &version.found.paths, &version.overlays);
                 jobs.extend(builds.into_iter().map(|build| job(Source::Build(Box::new(build)), &request)));
             }
         }

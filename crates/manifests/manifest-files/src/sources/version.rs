@@ -13,6 +13,7 @@ use super::fingerprint::{Fingerprint, Fingerprints};
 use super::git::Git;
 use super::inventory::{Inventory, MAX_RENDERED, claim_name};
 use super::job::{Job, Source};
+use super::kustomize::Overlays;
 use super::owners::Owners;
 use super::rendered::Rendered;
 use super::request::{Discovery, Request, Role, SharedSettings};
@@ -50,6 +51,7 @@ pub struct Version {
     pub settings: Arc<SharedSettings>,
     /// The names of the repositories that the checkout's git remotes point to.
     pub remotes: HashSet<String>,
+    pub overlays: Overlays,
     fingerprints: Fingerprints,
     names: HashSet<String>,
 }

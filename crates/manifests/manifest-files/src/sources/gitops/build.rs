@@ -7,7 +7,7 @@ use super::refusals;
 use super::synced::Synced;
 use crate::boundary;
 use crate::deploy_tool::Program;
-use crate::sources::kustomize::{self, Overlay};
+use crate::sources::kustomize::{self, Overlay, Overlays};
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
@@ -37,8 +37,8 @@ impl Synced {
     ///
     /// If Flux applies a tree without any settings, each subdirectory is a build of its own. A change then renders only its
     /// own part of the tree.
-    pub fn into_builds(self, request: &Request, found: &HashSet<PathBuf>) -> Vec<Build> {
-        let overlay = |path: &Path, settings| Content::Overlay(Overlay::customized(path, settings, &request.boundary));
+    pub fn into_builds(self, request: &Request, found: &HashSet<PathBuf>, overlays: &Overlays) -> Vec<Build> {
+        let overlay = |path: &Path, settings| Content::Overlay(overlays.get(path, settings, &request.boundary));
         let mut settings = self.customization.clone();
         let content = match (!self.is_overlay).then(|| self.entries(request, found)) {
             None => overlay(&self.path, settings),
@@ -46,7 +46,7 @@ impl Synced {
             Some(Ok(entries)) if self.tool.program != Program::Flux || entries.is_empty() => {
                 Content::Files(entries.iter().map(|entry| self.locate(entry)).collect())
             }
-            Some(Ok(entries)) if settings.is_empty() => return self.split(&entries, request, found),
+            Some(Ok(entries)) if settings.is_empty() => return self.split(&entries, request, found, overlays),
             Some(Ok(entries)) => {
                 settings
                     .set("resources", entries.iter().map(|it| paths::as_argument(it).display().to_string()).collect());
@@ -56,12 +56,20 @@ impl Synced {
         vec![Build { synced: self, content }]
     }
 
-    fn split(&self, entries: &[PathBuf], request: &Request, found: &HashSet<PathBuf>) -> Vec<Build> {
+    fn split(
+        &self,
+        entries: &[PathBuf],
+        request: &Request,
+        found: &HashSet<PathBuf>,
+        overlays: &Overlays,
+    ) -> Vec<Build> {
         let mut builds = Vec::new();
         let mut directories: BTreeMap<PathBuf, Vec<PathBuf>> = BTreeMap::new();
         for path in entries.iter().map(|entry| self.locate(entry)) {
             match path.is_dir() {
-                true => builds.extend(Self { path, is_overlay: true, ..self.clone() }.into_builds(request, found)),
+                true => {
+                    builds.extend(Self { path, is_overlay: true, ..self.clone() }.into_builds(request, found, overlays))
+                }
                 false => directories.entry(paths::normalize(&path.with_file_name(""))).or_default().push(path),
             }
         }

@@ -270,7 +270,7 @@ fn below(root: &Path, path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::sources::kustomize::Overlay;
+    use crate::sources::kustomize::Overlays;
     use crate::sources::tests::Tree;
 
     #[test]
@@ -282,7 +282,7 @@ mod tests {
             ("other.yaml", "kind: Secret"),
         ]);
         let boundary = tree.boundary();
-        let inputs = || Overlay::customized(&tree.path("prod"), <_>::default(), &boundary).inputs(&boundary);
+        let inputs = || Overlays::default().get(&tree.path("prod"), <_>::default(), &boundary).inputs(&boundary);
         for (file, text, is_same) in [
             ("other.yaml", "kind: Job", true),
             ("base/web.yaml", "kind: Ingress", false),

@@ -18,5 +18,5 @@ pub use build::build;
 pub use copy::Builds;
 pub use file::{FILE_NAMES, bases_of, file_in, inputs_of};
 
-pub use select::{Overlay, select};
+pub use select::{Overlay, Overlays, select};
 pub use staging::LOAD_OPTION;

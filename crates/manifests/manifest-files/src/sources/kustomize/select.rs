@@ -4,6 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use parking_lot::Mutex;
+
 use super::copy::Inputs;
 use super::file::Kustomization;
 use super::remote::Remote;
@@ -32,6 +34,10 @@ pub struct Overlay {
     pub(super) graph: Arc<Graph>,
 }
 
+/// Reads the kustomizations that Flux and Argo CD apply. One that several owners apply alike is read once.
+#[derive(Default)]
+pub struct Overlays(Mutex<HashMap<String, Overlay>>);
+
 /// The result of [`select`].
 #[derive(Debug, Default)]
 pub struct Selection {
@@ -47,14 +53,19 @@ pub struct Selection {
     disabled: HashSet<PathBuf>,
 }
 
-impl Overlay {
-    /// Reads the kustomization in a directory, with the settings of Flux or Argo CD.
-    pub fn customized(path: &Path, customization: Customization, boundary: &Boundary) -> Self {
-        let graph =
-            Arc::new(Graph::read_with(path, (!customization.is_empty()).then(|| Arc::new(customization)), boundary));
-        Self { path: path.to_owned(), is_named: false, real: boundary::resolve(path), graph }
+impl Overlays {
+    /// Returns the kustomization in a directory, with the settings of Flux or Argo CD.
+    pub fn get(&self, path: &Path, customization: Customization, boundary: &Boundary) -> Overlay {
+        let key = format!("{:?}", (path, &customization, Vec::from_iter(boundary.paths())));
+        let read = || {
+            let graph = Graph::read_with(path, (!customization.is_empty()).then(|| Arc::new(customization)), boundary);
+            Overlay { path: path.to_owned(), is_named: false, real: boundary::resolve(path), graph: Arc::new(graph) }
+        };
+        self.0.lock().entry(key).or_insert_with(read).clone()
     }
+}
 
+impl Overlay {
     /// Returns the canonical paths of the overlay's directory and of all directories that it includes.
     pub fn directories(&self) -> impl Iterator<Item = &PathBuf> {
         self.included().into_iter().flat_map(|it| &it.directories).map(|it| &it.real).chain([&self.real])

@@ -159,7 +159,7 @@ impl Offers {
         let mut users = Vec::from_iter(target.documents.iter().chain(other));
         let has_pods = users.iter().any(|it| workload::is_workload(it));
         let mut decided: HashSet<ObjectId> = target.ids().collect();
-        let (mut borrowed, mut notes) = (Vec::new(), Vec::new());
+        let (mut borrowed, mut notes, mut closeness) = (Vec::new(), Vec::new(), HashMap::new());
         for _ in 0..MAX_CHAIN {
             let mut candidates: BTreeMap<&ObjectId, Vec<&Offer>> = BTreeMap::new();
             for offer in users.drain(..).flat_map(|user| self.needed_by(user, &target.namespace, has_pods)) {
@@ -177,7 +177,10 @@ impl Offers {
             }
             for (id, offers) in candidates {
                 decided.insert(id.clone());
-                match self.choose(offers, target, &alternatives) {
+                for &&Offer { lender, .. } in &offers {
+                    closeness.entry(lender).or_insert_with(|| self.closeness(lender, target, &alternatives));
+                }
+                match self.choose(offers, &closeness) {
                     Ok(document) => users.extend(document),
                     Err(note) => notes.push(note),
                 }
@@ -206,21 +209,23 @@ impl Offers {
             .collect()
     }
 
-    /// Chooses among the definitions of one object. Fails if different ones fit equally well.
+    /// Returns how well the objects of a lender fit a target; `None` if they fit one of its alternatives better.
+    fn closeness(&self, lender: usize, target: &Target, alternatives: &BTreeSet<&str>) -> Option<usize> {
+        let Lender { name, environment } = &self.lenders[lender];
+        let is_certain = alternatives.is_empty() && target.environment.is_some() && environment.is_some();
+        let own = if is_certain { usize::MAX } else { resemblance(name, &target.name) };
+        alternatives.iter().all(|other| resemblance(name, other) <= own).then_some(own)
+    }
+
+    /// Chooses among the definitions of one object. Fails if different ones fit equally well. `closeness` is by lender.
     fn choose<'a>(
         &self,
         mut offers: Vec<&'a Offer>,
-        target: &Target,
-        alternatives: &BTreeSet<&str>,
+        closeness: &HashMap<usize, Option<usize>>,
     ) -> Result<Option<&'a Document>, String> {
         let name = |offer: &Offer| self.lenders[offer.lender].name.as_str();
-        let is_certain = |offer: &Offer| {
-            alternatives.is_empty() && target.environment.is_some() && self.lenders[offer.lender].environment.is_some()
-        };
-        let closeness =
-            |offer: &Offer| if is_certain(offer) { usize::MAX } else { resemblance(name(offer), &target.name) };
-        offers.retain(|offer| alternatives.iter().all(|other| resemblance(name(offer), other) <= closeness(offer)));
-        let rank = |offer: &Offer| (!offer.document.is_callee(), closeness(offer));
+        offers.retain(|offer| closeness[&offer.lender].is_some());
+        let rank = |offer: &Offer| (!offer.document.is_callee(), closeness[&offer.lender]);
         let best = offers.iter().map(|offer| rank(offer)).max();
         offers.retain(|offer| Some(rank(offer)) == best);
         let Some(first) = offers.first() else { return Ok(None) };
