@@ -18,6 +18,13 @@ put app/more.yaml "$(secret unused 'a: Yg==')"
 change --markdown ../summary; grep -q '^### ⚠️.*Secret unused' ../summary
 has 'exit 0' '"coverage":"partial"' '"cause":"noCheck"'
 
+## Settings that exceed a limit are a gap in the change of their workload, and of no other
+web; put app/api.yaml "$(deployment api "$sound, env: [{name: PEERS, value: '$(printf 'peer%d:80,' $(seq 400))'}]")"; commit
+sed -i s/web:1/web:2/ app/web.yaml
+change --only application; has 'exit 0' '"coverage":"complete"'
+sed -i s/peer400/peer401/ app/api.yaml
+change --only application; has 'exit 0' '"coverage":"partial"' 'some settings of container a of Deployment api'
+
 ## A template that no values render is a gap
 chart; commit; put chart/templates/a.yaml "{{ if .Values.c }}$(pod a)"$'\n{{ end }}'
 change; has 'exit 4' '"cause":"notRendered"'

@@ -80,12 +80,17 @@ pub enum Event {
 pub struct Gap {
     pub what: String,
     pub reason: String,
+    /// The workload or Job that the part belongs to; `None` if the part may concern any.
+    pub subject: Option<ObjectId>,
 }
 
 impl Gap {
     pub(crate) fn at_limit(things: &str, count: usize, limit: usize) -> Option<Self> {
-        (count >= limit)
-            .then(|| Self { what: format!("some {things}"), reason: format!("only the first {limit} are tested") })
+        (count >= limit).then(|| Self {
+            what: format!("some {things}"),
+            reason: format!("only the first {limit} are tested"),
+            subject: None,
+        })
     }
 }
 

@@ -95,14 +95,12 @@ impl<'a> Versions<'a> {
                                 .then(|| "a script has unsupported syntax or is nested too deeply".to_owned()),
                         )
                         .take(1)
-                        .map(|reason| Gap { what: what.clone(), reason }),
+                        .map(|reason| Gap { what: what.clone(), reason, subject: Some(app.id.clone()) }),
                 );
             }
-            gaps.extend(Gap::at_limit(
-                &format!("permissions of {}", app.id),
-                component.permissions.len(),
-                MAX_PERMISSIONS,
-            ));
+            let permissions =
+                Gap::at_limit(&format!("permissions of {}", app.id), component.permissions.len(), MAX_PERMISSIONS);
+            gaps.extend(permissions.map(|gap| Gap { subject: Some(app.id.clone()), ..gap }));
         }
         let model = self.new.model;
         let rules = model.accepted().filter_map(|index| model.content(index).route()).map(|it| it.rules.len()).sum();

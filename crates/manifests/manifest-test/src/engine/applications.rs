@@ -37,8 +37,9 @@ impl Test<'_> {
     /// Tests the manifests as they are. Returns an error if the test cluster fails.
     pub async fn run(&self, model: &Model) -> anyhow::Result<ApplicationResult> {
         let mut result = ApplicationResult::default();
-        let whole =
-            |reason: &str| vec![Gap { what: "the application as a whole".to_owned(), reason: reason.to_owned() }];
+        let whole = |reason: &str| {
+            vec![Gap { what: "the application as a whole".to_owned(), reason: reason.to_owned(), subject: None }]
+        };
         // Skip a release that a cluster would reject, because the rejection is already reported as an error.
         let is_rejected = || self.old.and_then(|_| Transition::of(model)).is_some_and(|it| !it.rejections.is_empty());
         if application::events(&self.options.checks).is_empty() || is_rejected() {
@@ -71,7 +72,11 @@ impl Test<'_> {
                 .extend(plan.components().filter(|id| excluded.iter().all(|(other, _)| other != *id)).cloned());
             let stuck = excluded.iter().map(|(id, reason)| (id, format!("in its old version, {reason}")));
             let broken = self.left_out.iter().map(|(id, rule)| (id, format!("the rule {rule} reports it")));
-            let gap = |(id, reason)| Gap { what: format!("{id} as a part of the application"), reason };
+            let gap = |(id, reason): (&ObjectId, _)| Gap {
+                what: format!("{id} as a part of the application"),
+                reason,
+                subject: Some(id.clone()),
+            };
             result.gaps.extend(stuck.chain(broken).map(gap));
         }
         let callees = Vec::from_iter(model.target.documents.iter().filter(|it| it.is_callee()).map(|it| it.id("")));

@@ -64,7 +64,9 @@ impl Entries {
             named.extend(skipped.into_iter().map(|skipped| skipped.what));
             // The objects of a cluster have fields from its server, so nothing tells which of them have changed.
             let changed = changed_objects(&transition).map(|item| item.document).filter(|_| !base.is_cluster);
-            entries.add_objects(target, changed.filter(|it| !named.contains(&it.title())), &participants);
+            let changed = Vec::from_iter(changed.filter(|it| !named.contains(&it.title())));
+            entries.add_application_gaps(target, &changed);
+            entries.add_objects(target, changed.into_iter(), &participants);
         }
         if !base.is_cluster {
             // An untested file is listed on its own only if none of its objects stands for it.
@@ -95,6 +97,24 @@ impl Entries {
             titles.insert(item.document.title());
         }
         titles
+    }
+
+    /// Adds what the check `application` has left out, as far as the change touches it.
+    fn add_application_gaps(&mut self, target: &TargetOutcome, changed: &[&Document]) {
+        let model = &target.model;
+        let affected = model.workloads.iter().filter(|it| !model.is_unaffected(it));
+        let touched = affected.map(|it| model.document(it.object.document)).chain(changed.iter().copied());
+        let touched = BTreeMap::from_iter(touched.map(|it| (it.id(&model.target.namespace), it)));
+        for gap in &target.application.gaps {
+            let document = gap.subject.as_ref().map_or_else(|| changed.first(), |subject| touched.get(subject));
+            if let Some(location) = document.map(|it| it.location("")) {
+                self.add_gap(
+                    target,
+                    Cause::NoCheck,
+                    Skipped { what: gap.what.clone(), location, reason: gap.reason.clone() },
+                );
+            }
+        }
     }
 
     fn add_objects<'a>(

@@ -88,7 +88,7 @@ pub fn untested_objects(target: &TargetOutcome) -> Vec<Omission> {
     let model = &target.model;
     let reported: BTreeSet<&str> =
         target.findings.iter().filter(|finding| finding.is_fatal).map(|finding| &*finding.object).collect();
-    let mut omissions = Vec::from_iter(target.application.gaps.iter().map(|Gap { what, reason }| Omission {
+    let mut omissions = Vec::from_iter(target.application.gaps.iter().map(|Gap { what, reason, .. }| Omission {
         sentence: format!("{what} ({reason})"),
         names: vec![format!("{what} in {}", model.target.name)],
         reason: reason.clone(),

@@ -68,7 +68,8 @@ impl Synced {
         for path in entries.iter().map(|entry| self.locate(entry)) {
             match path.is_dir() {
                 true => {
-                    builds.extend(Self { path, is_overlay: true, ..self.clone() }.into_builds(request, found, overlays))
+                    builds
+                        .extend(Self { path, is_overlay: true, ..self.clone() }.into_builds(request, found, overlays));
                 }
                 false => directories.entry(paths::normalize(&path.with_file_name(""))).or_default().push(path),
             }
