@@ -48,8 +48,11 @@ impl Journal {
     pub fn start(view: Arc<View>, dir: PathBuf, max_bytes: u64) -> io::Result<Self> {
         let (position_tx, written) = watch::channel(Position::default());
         let writer_dir = dir.clone();
+        // A new journal starts at this state, even if the first writes are applied before its thread runs.
+        let mut first_state = Some(view.state());
         let write = async move {
-            while let Err(error) = write_changes(&view, &writer_dir, max_bytes, &position_tx).await {
+            while let Err(error) = write_changes(&view, first_state.take(), &writer_dir, max_bytes, &position_tx).await
+            {
                 tracing::error!(%error, "failed to write the journal; retrying");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
@@ -165,6 +168,7 @@ fn state_of(player: &Player, revision: Revision) -> State {
 /// Writes each change as it is applied. Returns only on error.
 async fn write_changes(
     view: &View,
+    first_state: Option<Arc<State>>,
     dir: &std::path::Path,
     max_bytes: u64,
     position_tx: &watch::Sender<Position>,
@@ -173,6 +177,9 @@ async fn write_changes(
     let mut revisions = view.watch_revision();
     if let Some(damage) = files.damage() {
         tracing::error!(%damage, dir = %dir.display(), "truncated the journal at the damaged record");
+    }
+    if let Some(state) = first_state.filter(|_| files.position().is_none()) {
+        start_file(&mut files, &state)?;
     }
     if let Some(position) = files.position() {
         position_tx.send_replace(position);
