@@ -24,9 +24,13 @@ async fn only_rolling_update_is_left_half_done_and_a_cell_can_be_repeated() {
     let last_write = steps.iter().rposition(|step| step["text"].as_str().unwrap().starts_with("client")).unwrap();
     assert!(last_write > 10 && by_client[..last_write].iter().all(|outcome| *outcome == "halfDone"), "{map}");
     assert_eq!(by_client[last_write], "finished");
-    assert!((0..last_write).all(|step| map["updates"][0]["cells"][step]["secondRun"]["result"] == "repaired"), "{map}");
-    let worst =
-        "`rolling-update` needs a second run if the client is killed between the write of replicationcontroller/";
+    // As with kubectl, a second run copies the annotation of a started update, and cannot resume a finished controller.
+    let creation = steps.iter().position(|step| step["text"].as_str().unwrap().starts_with("client creates")).unwrap();
+    for step in 0..last_write {
+        let expected = if (creation..last_write - 1).contains(&step) { "repaired" } else { "needsPerson" };
+        assert_eq!(map["updates"][0]["cells"][step]["secondRun"]["result"], expected, "{step}: {map}");
+    }
+    let worst = "`rolling-update` needs a person if the client is killed between the write of replicationcontroller/";
     assert!(map["summary"][0].as_str().unwrap().starts_with(worst), "{map}");
     assert!(
         by_controller.len() > 10 && by_controller.iter().all(|outcome| ["finished", "noEffect"].contains(outcome)),
