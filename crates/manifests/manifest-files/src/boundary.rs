@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use crate::downloads::Downloads;
-use crate::sources::Builds;
+use crate::outcomes::Outcomes;
 
 /// The name of the project file. Outside a git repository, this file marks the root of a project.
 pub const PROJECT_FILE: &str = "squall.yaml";
@@ -34,7 +34,7 @@ pub struct Boundary {
     /// The downloads of the test. While they are [fetching](Downloads::start_fetching), `is_offline` does not stop them.
     pub downloads: Arc<Downloads>,
     /// The kustomizations that the test has built.
-    pub(crate) builds: Arc<Builds>,
+    pub(crate) builds: Arc<Outcomes>,
     /// Whether helmfile and the commands of the project file may run. The boundary does not restrict what they access.
     pub allows_commands: bool,
 }

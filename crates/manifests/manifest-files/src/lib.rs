@@ -26,6 +26,7 @@ pub mod inline_yaml;
 mod location;
 mod objection;
 pub mod operators;
+mod outcomes;
 pub mod pod_template;
 pub mod quoted_input;
 pub mod repository;

@@ -60,7 +60,6 @@ pub use discovery::{Deployed, Environments, boundary, discover, environments, le
 pub use generator::NOT_ALLOWED;
 pub use git::Git;
 pub use helm::{ChartParts, check_values_source};
-pub(crate) use kustomize::Builds;
 pub use kustomize::OverlayFiles;
 pub use old::{OldTree, OldVersion, compare};
 pub use paths::shorten;

@@ -4,19 +4,16 @@
 //! Squall writes each kustomization file from its parsed form instead of copying it, so that kustomize sees only the
 //! entries that Squall has checked.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::{fs, io};
 
-use parking_lot::Mutex;
 use ring::digest::{Context, SHA256};
 use serde_json::Value;
 use squall_api::manifest;
 use squall_objects::escape::shell_word;
-use tokio::sync::OnceCell;
 
 use super::file::{FILE_NAMES, Kustomization, is_override};
 use crate::boundary::{self, Boundary, Outside};
@@ -30,11 +27,6 @@ const MAX_UNLISTED_BYTES: u64 = 4 << 20;
 const MAX_UNLISTED_ENTRIES: usize = 20_000;
 /// A git setting that makes every `file://` URL fail. It also covers the URLs inside a remote base.
 const NO_LOCAL_REPOSITORIES: &str = "'url.refused://.insteadOf=file://'";
-
-/// What kustomize has returned in one run, by the hash of its input. Several owners may apply one directory, and most trial
-/// edits leave most overlays as they are.
-#[derive(Debug, Default)]
-pub struct Builds(Mutex<HashMap<Vec<u8>, Arc<OnceCell<Outcome>>>>);
 
 /// Everything that a kustomization is built from. All paths are canonical.
 #[derive(Debug, Clone, Default)]
@@ -164,7 +156,8 @@ impl Inputs {
         self.refused.first().map(|it| outside(&it.path)).or_else(|| self.remotes.iter().find_map(of_remote))
     }
 
-    /// Runs kustomize, unless it has already built the same input.
+    /// Runs kustomize, unless it has already built the same input. Several owners may apply one directory, and most trial
+    /// edits leave most overlays as they are.
     pub(super) async fn build(&self) -> anyhow::Result<Outcome> {
         if let Some(obstacle) = self.obstacle() {
             return Ok(Outcome::Aborted(obstacle));
@@ -174,8 +167,7 @@ impl Inputs {
             Ok(hash) => hash,
             Err(error) => return Ok(Outcome::Aborted(format!("its files cannot be read: {error}"))),
         };
-        let outcome = Arc::clone(self.boundary.builds.0.lock().entry(hash).or_default());
-        outcome.get_or_try_init(|| self.run_kustomize()).await.cloned()
+        self.boundary.builds.get_or_run(hash, self.run_kustomize()).await
     }
 
     /// Hashes all that kustomize gets to see.

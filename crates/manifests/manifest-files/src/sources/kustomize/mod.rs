@@ -15,7 +15,6 @@ mod staging;
 
 pub use again::OverlayFiles;
 pub use build::build;
-pub use copy::Builds;
 pub use file::{FILE_NAMES, bases_of, file_in, inputs_of};
 
 pub use select::{Overlay, Overlays, select};

@@ -16,6 +16,7 @@ use super::environment::{self, Network, Tool};
 use super::offline;
 use super::process_group::ProcessGroup;
 use crate::downloads::MAX_DOWNLOAD_BYTES;
+use crate::outcomes::Outcome;
 use crate::quoted_input::without_quoted_input;
 
 /// The timeout for one run.
@@ -38,19 +39,6 @@ pub struct Invocation {
     variables: Vec<(String, OsString)>,
     directory: Option<PathBuf>,
     is_download: bool,
-}
-
-/// The result of running a tool.
-#[derive(Debug, Clone)]
-pub enum Outcome {
-    /// It succeeded, with this standard output.
-    Succeeded(String),
-    /// It failed, with this error output.
-    Failed(String),
-    /// It is not on the `PATH`.
-    NotInstalled,
-    /// The program produced no result, for the given reason.
-    Aborted(String),
 }
 
 /// Runs a few jobs at a time, and returns their results in order.

@@ -9,4 +9,6 @@ mod offline;
 mod process_group;
 
 pub use environment::{KUSTOMIZE_COMMANDS, Network, Tool};
-pub use invocation::{Invocation, Outcome, run_concurrently};
+pub use invocation::{Invocation, run_concurrently};
+
+pub use crate::outcomes::Outcome;
