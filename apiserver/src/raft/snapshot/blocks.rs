@@ -63,7 +63,7 @@ impl<W: Write> BlockWriter<W> {
 pub fn read_items(mut input: impl Read, mut on_item: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
     let mut offset = MAGIC.len();
     let mut magic = [0; MAGIC.len()];
-    input.read_exact(&mut magic)?;
+    fill(&mut input, &mut magic)?;
     match magic {
         MAGIC => {}
         [name @ .., newer] if name == MAGIC_PREFIX && newer > VERSION => {
@@ -84,7 +84,7 @@ pub fn read_items(mut input: impl Read, mut on_item: impl FnMut(&[u8]) -> io::Re
             return Err(damaged(offset, "a block is too large"));
         }
         let mut block = vec![0; len as usize];
-        input.read_exact(&mut block)?;
+        fill(&mut input, &mut block)?;
         if crc32fast::hash(&block) != checksum {
             return Err(damaged(offset, "the checksum of a block is wrong"));
         }
@@ -102,8 +102,15 @@ pub fn read_items(mut input: impl Read, mut on_item: impl FnMut(&[u8]) -> io::Re
 
 fn read_u32(input: &mut impl Read) -> io::Result<u32> {
     let mut bytes = [0; 4];
-    input.read_exact(&mut bytes)?;
+    fill(input, &mut bytes)?;
     Ok(u32::from_le_bytes(bytes))
+}
+
+fn fill(input: &mut impl Read, bytes: &mut [u8]) -> io::Result<()> {
+    input.read_exact(bytes).map_err(|error| match error.kind() {
+        io::ErrorKind::UnexpectedEof => io::Error::new(error.kind(), "the file is truncated; use a complete copy"),
+        _ => error,
+    })
 }
 
 fn damaged(offset: usize, detail: &str) -> io::Error {

@@ -310,6 +310,7 @@ mod tests {
                     std::fs::write(&path, damaged).unwrap();
                     let error = read(&LocalDisk, &path).expect_err(&format!("{what} at {position}")).to_string();
                     assert!(error.starts_with(&format!("snapshot {}: ", path.display())), "{error}");
+                    assert!(what != "cut" || error.contains("the file is truncated"), "{error}");
                 }
             }
         }
