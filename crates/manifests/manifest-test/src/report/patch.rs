@@ -49,9 +49,10 @@ fn innermost(patch: Value, original: &Value) -> (String, Value) {
         (Value::Object(_), old @ Value::Object(_)) => Some((format!(".{key}"), field.clone(), old)),
         (Value::Array(items), Value::Array(old)) if items.len() == 1 => {
             let mut item = items[0].as_object()?.clone();
-            let name = item.remove("name")?;
-            let old = old.iter().find(|old| old["name"] == name)?;
-            Some((format!(".{key}[{}]", name.as_str()?), item.into(), old))
+            let (merge_key, id) = item.remove_entry("name").or_else(|| item.remove_entry("port"))?;
+            let old = old.iter().find(|old| old[&merge_key] == id)?;
+            let label = id.as_str().map_or_else(|| format!("{merge_key} {id}"), str::to_owned);
+            Some((format!(".{key}[{label}]"), item.into(), old))
         }
         _ => None,
     });
@@ -224,6 +225,20 @@ mod tests {
         }});
         assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
         assert_eq!(one_line(&target, &changes[1]), "move y1 to initContainers");
+    }
+
+    #[test]
+    fn excerpt_adds_no_list_that_exists() {
+        let ports = json!([{"name": "http", "port": 80, "targetPort": "web"}]);
+        let json = json!({"kind": "Service", "spec": {"ports": ports, "containers": [{"name": "x"}]}});
+        let target = Target { documents: vec![Document { json, ..Document::default() }], ..Target::default() };
+        for (pointer, expected) in [
+            ("/spec/ports/0/targetPort", "@@ Service.spec.ports[port 80]\n+targetPort: http\n"),
+            ("/spec/containers/0/image", "@@ Service.spec.containers[x]\n+image: http\n"),
+        ] {
+            let change = Change::Set { document: 0, pointer: pointer.to_owned(), value: "http".into() };
+            assert_eq!(excerpt(&target, &[change]), expected);
+        }
     }
 
     #[test]
