@@ -59,5 +59,7 @@ fn exceeded(case: &Case<'_>, check: Check) -> Option<Finding> {
     let causes: BTreeSet<&str> =
         observation.causes.iter().chain(through_edge).map(|cause| describe_cause_kind(cause.breaker)).collect();
     let finding = case.finding(RULE, "", message, vec![check]).caused_by(check.name());
-    Some(Finding { details: causes.into_iter().map(str::to_owned).collect(), ..finding })
+    // The finding's impact names only the longest outage, which may be within the limit.
+    let total = format!("the failed requests add up to {:.1} s", observation.downtime(check).as_secs_f64());
+    Some(Finding { details: causes.into_iter().map(str::to_owned).chain([total]).collect(), ..finding })
 }
