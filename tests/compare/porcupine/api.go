@@ -181,7 +181,12 @@ func field(message string, path ...int) (value string) {
 
 // Decodes a ConfigMap in a google.protobuf.Any.
 func decodeAny(packed string) object {
-	return object{field(packed, 2, 1, 1), field(packed, 2, 1, 5), field(packed, 2, 2, 2), parseRevision(field(packed, 2, 1, 6))}
+	result := object{field(packed, 2, 1, 1), field(packed, 2, 1, 5), "", parseRevision(field(packed, 2, 1, 6))}
+	// Watches may also deliver kube-root-ca.crt, whose key the REST client does not read.
+	if field(packed, 2, 2, 1) == "v" {
+		result.Value = field(packed, 2, 2, 2)
+	}
+	return result
 }
 
 func resource(name string) string {
