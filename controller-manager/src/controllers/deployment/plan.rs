@@ -167,6 +167,7 @@ impl Reconciliation<'_> {
         for (index, desired) in old.into_iter().zip(desired) {
             self.resize(&mut sets[index], desired, &mut actions);
         }
+        self.prune_if_complete(&mut actions);
         self.finish(actions, &sets, Some(new), UpdateProgress::Yes)
     }
 
@@ -190,8 +191,16 @@ impl Reconciliation<'_> {
             Err(plan) => plan,
             Ok(new) => {
                 self.resize(&mut sets[new], self.limits.desired, &mut actions);
+                self.prune_if_complete(&mut actions);
                 self.finish(actions, &sets, Some(new), UpdateProgress::Yes)
             }
+        }
+    }
+
+    /// Deletes old revisions once a rollout has nothing else to do.
+    fn prune_if_complete(&self, actions: &mut Vec<Action>) {
+        if actions.is_empty() && status::is_complete(self.deployment, &self.deployment.status) {
+            actions.extend(history::prune(self.deployment, &self.old_sets().collect::<Vec<_>>()));
         }
     }
 
@@ -381,9 +390,6 @@ impl Reconciliation<'_> {
                 requeue_after = status::update_progress(deployment, &mut next, new_set, self.timing, self.now);
             }
             status::update_replica_failure(&mut next, &all, new_set, self.now);
-        }
-        if actions.is_empty() && status::is_complete(deployment, &deployment.status) {
-            actions.extend(history::prune(deployment, &self.old_sets().collect::<Vec<_>>()));
         }
         let revision = new_set.and_then(|set| set.metadata.annotations.get(REVISION)).cloned();
         let same_revision = revision.is_none() || deployment.metadata.annotations.get(REVISION) == revision.as_ref();

@@ -158,6 +158,26 @@ fn recreate_times_out_while_old_pods_remain() {
     }
 }
 
+/// Without its ReplicaSet, a terminating pod would no longer hold back the new version.
+#[test]
+fn recreate_keeps_old_revision_while_its_pods_terminate() {
+    let mut sim = Simulation::new(0, "1", "0");
+    sim.settle(|_| true);
+    sim.deployment.spec.strategy.r#type = "Recreate".to_owned();
+    sim.deployment.spec.revision_history_limit = Some(0);
+    sim.set_image("luksa/kubia:v2");
+    sim.deployment.status.observed_generation = sim.deployment.metadata.generation;
+    let observed = Observed {
+        deployment: Arc::new(sim.deployment),
+        replica_sets: sim.sets.into_iter().map(Arc::new).collect(),
+        taken_names: Vec::new(),
+        pod_counts: vec![1],
+        failure: None,
+    };
+    let plan = plan::plan(&observed, &Timing::KUBERNETES, Timestamp::UNIX_EPOCH);
+    assert!(plan.actions.iter().all(|action| matches!(action, Action::UpdateStatus(_))), "{plan:?}");
+}
+
 #[test]
 fn replica_set_creation_failure_is_reported() {
     let sim = Simulation::new(3, "1", "0");
