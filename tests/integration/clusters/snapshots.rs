@@ -92,7 +92,7 @@ async fn bad_snapshots_are_rejected_and_leave_no_files() {
     let intact = fs::read(dir.path().join("kept")).unwrap();
     let mut flipped = intact.clone();
     flipped[intact.len() / 2] ^= 1;
-    for (damaged, problem) in [(&intact[..intact.len() / 2], "failed to fill whole buffer"), (&flipped, "checksum")] {
+    for (damaged, problem) in [(&intact[..intact.len() / 2], "the file is truncated"), (&flipped, "checksum")] {
         fs::write(dir.path().join("damaged"), damaged).unwrap();
         for command in ["snapshot status damaged", "snapshot restore damaged --dir again"] {
             let output = ctl.run(command).await.unwrap();
