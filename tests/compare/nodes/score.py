@@ -11,9 +11,6 @@ BRIEF_SECONDS = 2
 TOLERANCE_SECONDS, TOLERANCE_SHARE = 2, 0.25
 # The shares of the scenarios that must agree.
 SAME_OUTCOME, SAME_LOSS = 0.95, 0.9
-# These scenarios have an outage in some real runs, after a race that is not simulated. docs/reference/evidence.md
-# describes it. The report counts them, but they do not fail the comparison.
-KNOWN_MISSES = {"2-6-hung-runtime"}
 # Pairs of events of one pod, node or the clients. "start" is the first step.
 INTERVALS = (
     ("created", "running"),
@@ -78,7 +75,7 @@ def passes(comparisons: list[Comparison]) -> bool:
     return (
         sum(one.same_outcome for one in comparisons) >= round(SAME_OUTCOME * len(comparisons))
         and sum(one.same_loss for one in comparisons) >= round(SAME_LOSS * len(comparisons))
-        and not any(one.misses_outage and one.name not in KNOWN_MISSES for one in comparisons)
+        and not any(one.misses_outage for one in comparisons)
     )
 
 
