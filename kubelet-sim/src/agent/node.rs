@@ -62,12 +62,16 @@ impl NodeAgent {
             let renewed = Box::pin(self.renew(lease)).await;
             lease = renewed.inspect_err(|error| tracing::debug!(%error, "could not renew the lease")).ok();
             let attached = &self.volumes.attached;
-            tokio::select! {
-                _ = heartbeats.tick() => {}
-                () = attached.changed() => {}
-            }
+            let runtime = tokio::select! {
+                _ = heartbeats.tick() => health.check(&self.timing),
+                () = attached.changed() => health.check(&self.timing),
+                () = health.responded_late() => {
+                    // A kubelet waits for a whole period after each status update.
+                    heartbeats.reset();
+                    RuntimeState::Down
+                }
+            };
             // If the Lease was not renewed or the node is marked as not ready, report the status early.
-            let runtime = health.check(&self.timing);
             let is_early = lease.is_none() || runtime == RuntimeState::Down || attached.needs_report();
             if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready() {
                 match Box::pin(self.report(runtime)).await {

@@ -29,6 +29,7 @@ pub struct RuntimeHealth {
     /// When the first of the current series of failed checks began.
     failing_since: Mutex<Option<Instant>>,
     requested: Notify,
+    late_response: Notify,
 }
 
 impl RuntimeHealth {
@@ -40,6 +41,14 @@ impl RuntimeHealth {
         if is_down { RuntimeState::Down } else { RuntimeState::Up }
     }
 
+    /// Waits until the runtime answers a check that took so long that the runtime counts as down.
+    ///
+    /// In Kubernetes, that answer releases both the check and the blocked status update. If the update is faster, it still
+    /// sees the long silence and reports the node as not ready. Squall always takes that worse order.
+    pub async fn responded_late(&self) {
+        self.late_response.notified().await;
+    }
+
     /// Performs the checks.
     pub async fn run(&self, runtime: &Runtime, timing: &Timing) -> Infallible {
         let mut runtime = runtime.clone();
@@ -49,8 +58,12 @@ impl RuntimeHealth {
             // Without a container, this request does no work.
             let request = Box::pin(runtime.sync_ports(cri::SyncPortsRequest::default()));
             let response = timeout(timing.seconds(REQUEST_TIMEOUT_SECONDS), request).await;
+            let is_up = matches!(response, Ok(Ok(_)));
+            if is_up && start.elapsed() >= timing.seconds(MAX_SILENCE_SECONDS) {
+                self.late_response.notify_one();
+            }
             let mut since = self.failing_since.lock();
-            *since = if matches!(response, Ok(Ok(_))) { None } else { since.or(Some(start)) };
+            *since = if is_up { None } else { since.or(Some(start)) };
         }
     }
 }
