@@ -20,6 +20,7 @@ mod simulation;
 mod traces;
 
 use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -56,7 +57,7 @@ impl DaemonSetController {
 /// The observed state of a DaemonSet.
 pub struct Observed {
     pub set: DaemonSet,
-    /// All nodes, sorted by name.
+    /// All nodes, in the order in which an update visits them.
     pub nodes: Vec<Arc<Node>>,
     /// The DaemonSet's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
@@ -119,7 +120,7 @@ impl Controller for DaemonSetController {
         let ready_for = self.readiness.observe(key, pods.iter().map(AsRef::as_ref));
         let orphans = caches.pods.controlled_by("");
         pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
-        let nodes = caches.nodes.all();
+        let nodes = in_update_order(caches.nodes.all(), &set);
         let revisions = revisions::relevant(caches, &set.metadata);
         Some(Observed { set, nodes, pods, revisions, ready_for, failure_backoff })
     }
@@ -127,6 +128,14 @@ impl Controller for DaemonSetController {
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         plan::plan(&observed, &self.timing, now)
     }
+}
+
+/// Shuffles the nodes, in a new order for each update. Kubernetes ranges over a Go map, so any node can come first.
+fn in_update_order(mut nodes: Vec<Arc<Node>>, set: &DaemonSet) -> Vec<Arc<Node>> {
+    let mut hasher = DefaultHasher::new();
+    (&set.metadata.uid, set.metadata.generation).hash(&mut hasher);
+    fastrand::Rng::with_seed(hasher.finish()).shuffle(&mut nodes);
+    nodes
 }
 
 /// Returns the DaemonSets whose selectors match an orphaned object.

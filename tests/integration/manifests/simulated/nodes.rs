@@ -18,9 +18,9 @@ async fn simulate(steps: &str) -> Value {
     workdir.simulate("chaos run a.yaml --timing k8s").await.records.remove(0)
 }
 
-fn await_node(ready: &str) -> String {
+fn await_node(ready: &str, seconds: u64) -> String {
     let test = format!("object.status.conditions.exists(c, c.type == 'Ready' && c.status == '{ready}')");
-    json!({"await": {"objects": {"kind": "Node", "where": test}}, "within": "150s"}).to_string()
+    json!({"await": {"objects": {"kind": "Node", "where": test}}, "within": format!("{seconds}s")}).to_string()
 }
 
 #[tokio::test]
@@ -33,10 +33,47 @@ async fn node_is_not_ready_during_a_fault_and_the_report_names_the_differences()
         ("kill: kubelet-0", "Unknown", "while their kubelet restarted"),
         ("cut: {from: kubelets, to: apiservers}", "Unknown", "a silent node reconnected at once"),
     ] {
-        let [broken, healed] = [ready, "True"].map(await_node);
+        let [broken, healed] = [ready, "True"].map(|ready| await_node(ready, 150));
         let record = simulate(&format!("{{fault: {{{fault}}}, name: f}}, {broken}, {{heal: f}}, {healed}")).await;
         assert_eq!(outcome(&record), "pass", "{fault}: {}", reasons(&record));
         assert!(record["differences"].to_string().contains(difference), "{fault}: {}", record["differences"]);
+    }
+}
+
+#[tokio::test]
+async fn node_is_briefly_not_ready_after_a_long_hang() {
+    let _serial = SERIAL.lock().await;
+    for (seconds, ready) in [(15, "True"), (45, "False"), (100, "False")] {
+        let hang = format!("{{fault: {{hang: node-0}}, name: f}}, {{sleep: {seconds}s}}");
+        let [during, after, later] =
+            [("True", 1), (ready, 1), ("True", 10)].map(|(ready, limit)| await_node(ready, limit));
+        let record = simulate(&format!("{hang}, {during}, {{heal: f}}, {{sleep: 5s}}, {after}, {later}")).await;
+        assert_eq!(outcome(&record), "pass", "{seconds} s: {}", reasons(&record));
+    }
+}
+
+#[tokio::test]
+async fn update_of_a_daemon_set_can_start_on_any_node() {
+    let _serial = SERIAL.lock().await;
+    let labels = json!({"app": "web"});
+    let pod = json!({"containers": [{"name": "web", "image": "luksa/kubia:v1"}]});
+    let set = json!({"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "web"}, "spec": {
+        "minReadySeconds": 30, "selector": {"matchLabels": labels},
+        "template": {"metadata": {"labels": labels}, "spec": pod}}});
+    for node in ["node-0", "node-1", "node-2"] {
+        let test = format!("object.spec.nodeName == '{node}' && has(object.metadata.deletionTimestamp)");
+        let scenario = json!({"name": "a", "title": "b", "explain": "c", "limit": "10m",
+            "cluster": {"apiservers": 1, "controllerManagers": 1, "nodes": 3},
+            "arms": [{"name": "d", "steps": [
+                {"apply": set},
+                {"ctl": "rollout status daemonset/web"},
+                {"ctl": "set image daemonset/web web=luksa/kubia:v2"},
+                {"await": {"objects": {"kind": "Pod", "where": test}}, "within": "10s"}]}]});
+        let workdir = Workdir::new();
+        std::fs::write(workdir.path().join("a.yaml"), scenario.to_string()).unwrap();
+        let records = workdir.simulate("chaos run a.yaml --timing k8s --seeds 1..24").await.records;
+        let first = records.iter().filter(|record| outcome(record) == "pass").count();
+        assert!((1..24).contains(&first), "{node} is first in {first} of 24 runs");
     }
 }
 
