@@ -1,10 +1,14 @@
 //! Imitates the lag of kube-proxy: a route that loses an endpoint keeps its old backends for a while. Each route has its
 //! own delay, so what happens to one Service does not depend on changes of another.
+//!
+//! New backends never wait. A real proxy may apply any change at once, and a delay would spare a pod that is ready before
+//! it listens.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::time::Duration;
 
 use squall_api::timing::later;
+use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
 use super::routes::Route;
@@ -30,8 +34,16 @@ impl ProxyLag {
         let shrinking = endpoints(in_use).filter(|endpoint| !remaining.contains(endpoint)).map(|(name, ..)| name);
         let due = shrinking.map(|name| (name, self.due.get(name).copied().unwrap_or_else(|| later(now, self.delay))));
         self.due = due.filter(|(_, due)| now < *due).map(|(name, due)| (name.to_owned(), due)).collect();
-        desired.retain(|route| !self.due.contains_key(&route.port.name));
-        desired.extend(in_use.iter().filter(|route| self.due.contains_key(&route.port.name)).cloned());
+        let is_delayed = |route: &Route| self.due.contains_key(&route.port.name);
+        let pending: Vec<Route> = desired.extract_if(.., |route| is_delayed(route)).collect();
+        let pending: HashMap<_, _> = pending.iter().map(|route| (entry(route), &route.port.backends)).collect();
+        for old in in_use.iter().filter(|route| is_delayed(route)) {
+            let known: HashSet<_> = old.port.backends.iter().collect();
+            let backends = pending.get(&entry(old)).copied().into_iter().flatten();
+            let mut route = old.clone();
+            route.port.backends.extend(backends.filter(|backend| !known.contains(backend)).cloned());
+            desired.push(route);
+        }
         desired
     }
 
@@ -39,6 +51,11 @@ impl ProxyLag {
     pub fn next_due(&self) -> Option<Instant> {
         self.due.values().min().copied()
     }
+}
+
+/// Identifies a route. Those of one Service port share a name, and differ in their frontends or clients.
+fn entry(Route { port, .. }: &Route) -> (&str, &[cri::Endpoint], &[String]) {
+    (&port.name, &port.frontends, &port.client_nodes)
 }
 
 /// Returns the route name, address and port of each backend.
@@ -52,7 +69,6 @@ fn endpoints(routes: &[Route]) -> impl Iterator<Item = (&str, &str, u32)> {
 mod tests {
     use squall_api::core::v1::Service;
     use squall_api::event_record::ObjectId;
-    use squall_proto::squall::cri::v1 as cri;
 
     use super::*;
 
@@ -74,11 +90,12 @@ mod tests {
         let mut lag = ProxyLag::new(Duration::from_secs(1));
         let mut in_use = routes("a=1 b=3");
         for (millisecond, desired, expected) in [
-            (0, "a=2 b=3", "a=1 b=3"),
-            (500, "a=2 b=3,4", "a=1 b=3,4"),
-            (900, "a=2 b=4", "a=1 b=3,4"),
+            (0, "a=2 b=3", "a=1,2 b=3"),
+            (500, "a=2 b=3,4", "a=1,2 b=3,4"),
+            (900, "a=2 b=4", "a=1,2 b=3,4"),
             (1_000, "a=2 b=4", "a=2 b=3,4"),
-            (1_900, "a=2 b=4", "a=2 b=4"),
+            (1_200, "a=2 b=4,5", "a=2 b=3,4,5"),
+            (1_900, "a=2 b=4,5", "a=2 b=4,5"),
         ] {
             in_use = lag.apply(&in_use, routes(desired), start + Duration::from_millis(millisecond));
             let expected = routes(expected);
