@@ -1,5 +1,7 @@
 //! Tests `squall test` with real images.
 
+use std::process::Command;
+
 use serde_json::{Value, json};
 use squall_tests::{Ctl, images, require};
 use tempfile::TempDir;
@@ -70,6 +72,14 @@ fn migration(name: &str, weight: i8, statement: &str) -> String {
     format!("{}\n", json!({"apiVersion": "batch/v1", "kind": "Job", "metadata": metadata, "spec": spec}))
 }
 
+/// Returns a workload that exits because its Secret is a placeholder.
+#[expect(clippy::unwrap_used, reason = "tests panic on failure")]
+fn needs_a_secret() -> String {
+    let command = "command: [sh, -c, 'echo bad token $TOKEN; exit 1']\n          \
+                   env: [{name: TOKEN, valueFrom: {secretKeyRef: {name: cloud, key: token}}}]";
+    images::manifest("nginx").unwrap().replace(HOOK, &format!("{HOOK}\n          {command}"))
+}
+
 /// Asserts that a test fails with one error, and that the error quotes a log.
 #[track_caller]
 fn assert_error(report: &Value, rule: &str, log: &str) {
@@ -106,6 +116,36 @@ async fn images_are_read_only_on_request_and_every_format_says_so() {
     }
 }
 
+#[tokio::test]
+async fn change_that_ignores_an_error_from_a_real_image_gets_a_warning() {
+    if !images::require_tools() {
+        return;
+    }
+    let _serial = SERIAL.lock().await;
+    let sound = images::manifest("static").unwrap();
+    let broken = sound.replace("sleep: {seconds: 5}", "exec: {command: [sleep, '5']}");
+    let project = Project::new(&[sound]).await.unwrap();
+    let commit = "git init -q && git add k8s.yaml && git -c user.name=a -c user.email=a@example.com commit -qm old";
+    assert!(Command::new("sh").args(["-c", commit]).current_dir(&project.dir).status().unwrap().success());
+    std::fs::write(project.dir.path().join("k8s.yaml"), broken).unwrap();
+    let ignore = "ignore: [{rule: hook-program, workload: static, reason: harmless}]";
+    std::fs::write(project.dir.path().join("squall.yaml"), ignore).unwrap();
+    let report = project.test("--base HEAD --image-source layout --process-images off").await.unwrap();
+    assert_eq!(column(&report["change"], "selfAccepted", "rule"), ["hook-program"], "{report:#}");
+}
+
+#[tokio::test]
+async fn shard_with_a_warning_leaves_the_verdict_to_the_merge() {
+    if !images::require_tools() || !require("namespaces", squall_lab::host::probe_namespaces().is_ok()) {
+        return;
+    }
+    let _serial = SERIAL.lock().await;
+    let (project, results) = (Project::new(&[needs_a_secret()]).await.unwrap(), tempfile::tempdir().unwrap());
+    let flags = format!("--image-source layout --shard 1/1 --results {}", results.path().display());
+    let shard = project.ctl.run(&format!("test k8s.yaml --only rollout {flags}")).await.unwrap();
+    assert!(shard.code == 0 && shard.stderr.contains("does not work in the test cluster"), "{shard:?}");
+}
+
 /// The three projects run at once, because they mostly wait.
 #[tokio::test]
 async fn real_containers_are_measured_and_confirm_the_simulation() {
@@ -123,9 +163,7 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
         job("migrate", 3),
     ];
     let hookless = [manifest("static").replace(HOOK, "")];
-    let command = "command: [sh, -c, 'echo bad token $TOKEN; exit 1']\n          \
-                   env: [{name: TOKEN, valueFrom: {secretKeyRef: {name: cloud, key: token}}}]";
-    let needy = [manifest("nginx").replace(HOOK, &format!("{HOOK}\n          {command}"))];
+    let needy = [needs_a_secret()];
     let (stack, hookless, needy) = tokio::try_join!(test(&stack), test(&hookless), test(&needy)).unwrap();
 
     assert_eq!(stack["verdict"], "pass", "{stack:#}");
