@@ -66,9 +66,7 @@ async fn check_servers(user: User) {
 async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
     registry.push(&format!("{name}:v1")).await.unwrap();
     let next = registry.push(&format!("{name}:v2")).await.unwrap();
-    let manifest = images::manifest(name).unwrap().replace(images::HOST, &registry.host);
-    // An old pod must outlast the removal of its endpoint, even if unpacking the images stalls the store's disk.
-    host.apply(&manifest.replace("sleep: {seconds: 5}", "sleep: {seconds: 20}")).await;
+    host.apply(&images::manifest(name).unwrap().replace(images::HOST, &registry.host)).await;
     let rolled_out = async || {
         let status = host.ctl.run(&format!("rollout status deployment {name} --timeout 150s")).await.unwrap();
         assert_eq!(status.code, 0, "{}", host.stdout(&format!("describe pods -l app={name}")).await);
