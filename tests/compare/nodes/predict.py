@@ -35,18 +35,11 @@ FAULTS: dict[FaultKind, Json] = {
     "apiserver": {"pause": "apiservers"},
     "control-network": {"cut": {"from": "kubelets", "to": "apiservers"}},
 }
-# A seed decides the races, such as which node a DaemonSet updates first.
-SEEDS = range(1, 9)
 SECONDS_PER_UNIT = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "µs": 1e-6, "ns": 1e-9}
 
 
 def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: bool = True) -> Run:
-    """Return the simulated run of a scenario that loses most, or one run on real processes with the real `app`."""
-    backends = [["--backend=processes"]] if app else [["--backend=simulation", f"--seed={seed}"] for seed in SEEDS]
-    return max((_perform(squall, scenario, backend, app, late=late) for backend in backends), key=lambda run: run.lost)
-
-
-def _perform(squall: Path, scenario: Scenario, backend: list[str], app: Path | None, *, late: bool) -> Run:
+    """Run a scenario in a simulation, or on real processes with the real `app`."""
     setup = [
         {"apply": scenario.objects},
         *_steps(rolled_out(scenario.workload)),
@@ -75,7 +68,7 @@ def _perform(squall: Path, scenario: Scenario, backend: list[str], app: Path | N
         ],
         "arms": [{"name": "main", "clientsMayFail": True, "steps": [*setup, *steps, history]}],
     }
-    arm, changes = _run(squall, document, backend)
+    arm, changes = _run(squall, document, "processes" if app else "simulation")
     origin = next(change["time"] for change in changes if change["object"] == "configmap/start")
     start, end = _seconds(arm["steps"][len(setup)]["from"]), _seconds(arm["steps"][-1]["from"])
     failures = [_seconds(failure["at"]) - start for failure in arm["requests"]["failures"]]
@@ -98,7 +91,7 @@ def _steps(step: Step) -> list[Json]:
             return [{"fault": FAULTS[kind], **healing}, {"sleep": f"{seconds}s"}]
 
 
-def _run(squall: Path, document: Json, backend: list[str]) -> tuple[Json, list[Json]]:
+def _run(squall: Path, document: Json, backend: str) -> tuple[Json, list[Json]]:
     """Return the record of the only arm, and the output of its last command."""
     with tempfile.TemporaryDirectory() as directory:
         file = Path(directory, "scenario.yaml")
@@ -108,7 +101,7 @@ def _run(squall: Path, document: Json, backend: list[str]) -> tuple[Json, list[J
             "chaos",
             "run",
             str(file),
-            *backend,
+            f"--backend={backend}",
             "--timing=k8s",
             "--no-shrink",
             "--keep",
