@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use rustix::process::Signal;
+use squall_server::ports;
 use squall_tests::images::{self, Registry};
 use squall_tests::processes::{processes_in, send_signal};
 use squall_tests::{holds, wait_for};
@@ -66,7 +67,12 @@ async fn check_servers(user: User) {
 async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
     registry.push(&format!("{name}:v1")).await.unwrap();
     let next = registry.push(&format!("{name}:v2")).await.unwrap();
-    host.apply(&images::manifest(name).unwrap().replace(images::HOST, &registry.host)).await;
+    // A pause of the machine can outlast any short hook. The old pods therefore serve until the test ends their hook.
+    let manifest = images::manifest(name)
+        .unwrap()
+        .replace("sleep: {seconds: 5}", "sleep: {seconds: 3600}")
+        .replace("containers:", "terminationGracePeriodSeconds: 3600\n      containers:");
+    host.apply(&manifest.replace(images::HOST, &registry.host)).await;
     let rolled_out = async || {
         let status = host.ctl.run(&format!("rollout status deployment {name} --timeout 150s")).await.unwrap();
         assert_eq!(status.code, 0, "{}", host.stdout(&format!("describe pods -l app={name}")).await);
@@ -98,13 +104,11 @@ async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
         }
     };
     let rollout = async {
-        let old = host.stdout(&format!("get pods -l app={name} -o name")).await;
+        let old = host.stdout(&format!("get pods -l app={name} -o jsonpath={{.items[*].metadata.name}}")).await;
         host.stdout(&format!("set image deployment/{name} main={next}")).await;
         rolled_out().await;
-        // As PID 1, Node ignores SIGTERM, and stays for its whole grace period.
-        for pod in old.lines().filter(|_| name != "node") {
-            host.stdout(&format!("wait --for=delete {pod} --timeout 120s")).await;
-        }
+        wait_until_unrouted(host, name, &old).await;
+        host.stdout(&format!("delete pods {old} --grace-period 1 --timeout 120s")).await;
     };
     tokio::select! {
         error = load => {
@@ -113,12 +117,24 @@ async fn roll_under_load(host: &Host, registry: &Registry, name: &str) {
         }
         () = rollout => {}
     }
-    // A node may route to the old pod for another second.
-    let updated = wait_for("the new version to respond", || async {
-        let response = send().await.unwrap();
-        holds(request != HTTP_GET || response.contains("v2"), response)
-    });
-    updated.await.unwrap();
+    let response = send().await.unwrap();
+    assert!(request != HTTP_GET || response.contains("v2"), "{response}");
+}
+
+/// Waits until no node routes the connections of the Service `name` to one of `pods`.
+async fn wait_until_unrouted(host: &Host, name: &str, pods: &str) {
+    let ready = "{.items[*].endpoints[?(@.conditions.ready==true)].targetRef.name}";
+    let command = format!("get endpointslices -l kubernetes.io/service-name={name} -o jsonpath={ready}");
+    let is_updated = |ready: &str| ready.contains(name) && !pods.split_whitespace().any(|pod| ready.contains(pod));
+    host.ctl.wait_for_output(&command, is_updated).await.unwrap();
+    // A node applies the changes of all slices in order. Once it serves a later Service, it has applied that change too.
+    host.stdout(&format!("expose deployment {name} --name {name}-later --type NodePort")).await;
+    let port = host.stdout(&format!("get service {name}-later -o jsonpath={{.spec.ports[0].nodePort}}")).await;
+    for node in host.stdout("get nodes -o jsonpath={.items[*].status.addresses[0].address}").await.split_whitespace() {
+        let address = format!("{node}:{}", port.trim()).parse().unwrap();
+        let connect = async || ports::connect(address).await.map_err(|error| error.to_string());
+        wait_for("a node to serve the later Service", connect).await.unwrap();
+    }
 }
 
 /// Returns the `/proc` directories of all processes below a process.
