@@ -234,7 +234,7 @@ async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "takes 25 minutes; ./check full runs it"]
+#[ignore = "takes 30 minutes; ./check full runs it"]
 async fn lesson_works_at_any_pace() {
     let [quick, slow, slowest] = [0, 30, 120].map(|seconds| read_slowly(Duration::from_secs(seconds)));
     tokio::try_join!(quick, slow, slowest).unwrap();
