@@ -217,17 +217,17 @@ async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
     session.post("lesson=begin").await?;
     let mut ticker = tokio::time::interval(Duration::from_secs(1));
     for step in 1..=STEPS + 1 {
-        let (reading, title) = ("data-phase=\"Reading\"", &format!("<h2>{step}. "));
+        let (reading, title, leader) = ("data-phase=\"Reading\"", &format!("<h2>{step}. "), "★ controller leader");
         session.wait_for_texts(&[reading, title]).await?;
         let start = Instant::now();
         while start.elapsed() < pace {
             ticker.tick().await;
             let page = session.live().await?;
             // A busy machine can cause an election. A step that needs a leader rightly withdraws its button meanwhile.
-            let is_offered = page.contains(reading) || !page.contains("★ controller leader");
+            let is_offered = page.contains(reading) || !page.contains(leader);
             anyhow::ensure!(page.contains(title) && is_offered, "step {step} did not wait: {page}");
         }
-        session.wait_for_texts(&[reading, title]).await?;
+        session.wait_for_texts(&[reading, title, leader]).await?;
         session.post(if step > STEPS { "lesson=end" } else { "lesson=do" }).await?;
     }
     session.wait_for_texts(&["complete: 3 of 3 run v1", "All users are served", "<div id=\"faults-all\"></div>"]).await
