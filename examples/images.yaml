@@ -1,19 +1,23 @@
 # Behavior of the simulated images. Times are real time in every timing profile.
 images:
+# In all of the book's servers, Node.js runs as process 1 and installs no signal handler.
 - name: luksa/kubia:v1
   pullTime: 150ms
   startTime: 50ms
   port: 8080
+  shutdown: ignore
   answer: {status: 200, body: "This is v1 running in pod {pod}\n"}
 - name: luksa/kubia:v2
   pullTime: 150ms
   startTime: 50ms
   port: 8080
+  shutdown: ignore
   answer: {status: 200, body: "This is v2 running in pod {pod}\n"}
 - name: luksa/kubia:v3
   pullTime: 150ms
   startTime: 50ms
   port: 8080
+  shutdown: ignore
   answer: {status: 200, body: "This is v3 running in pod {pod}\n"}
   # Serves the first four requests, then fails.
   failAfterRequests: 4
@@ -22,13 +26,13 @@ images:
   pullTime: 150ms
   startTime: 50ms
   port: 8080
+  shutdown: ignore
   answer: {status: 200, body: "This is v4 running in pod {pod}\n"}
 - name: luksa/kubia:latest
   pullTime: 150ms
   startTime: 50ms
   port: 8080
   answer: {status: 200, body: "You've hit {pod}\n"}
-  # Node.js runs as process 1 and installs no signal handler.
   shutdown: ignore
   # The book's readiness probe fails until the reader creates this file.
   missingFiles: [/var/ready]

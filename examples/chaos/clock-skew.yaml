@@ -6,6 +6,7 @@ explain: |
   these timestamps with its own clock would continue immediately. Squall's controllers measure readiness only with their
   own clock (Kubernetes issue 29229), so the rollout waits for the full time.
 mutant: trust-clocks
+cluster: {recovery: squall}
 arms:
 - name: rollout
   steps:

@@ -6,7 +6,7 @@ explain: |
   writes, because each write identifies the election that its sender won. Later, the leader is frozen (SIGSTOP) until
   its Lease expires, and resumes (SIGCONT) as if it were still the leader. Its writes are rejected too.
 mutant: no-fencing
-cluster: {nodes: 2}
+cluster: {nodes: 2, recovery: squall}
 arms:
 - name: scaling
   steps:

@@ -5,6 +5,9 @@ explain: |
   A pod that exited immediately would refuse these connections. A pod that waits in a preStop hook keeps serving until
   every node has received the update, so no request fails.
 mutant: no-draining
+# Unlike the book's app, this one exits on SIGTERM.
+images:
+- {name: "luksa/kubia:*", shutdown: immediate, answer: {status: 200, body: "This is pod {pod}\n"}}
 arms:
 - name: rollout
   steps:

@@ -13,7 +13,7 @@ arms:
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
   - fault: {cut: {from: raft-leader, to: apiservers}}
-    when: {newReplicaSet: {deployment: kubia, replicas: ">=2"}}
+    when: {newReplicaSet: {deployment: kubia, image: "luksa/kubia:v2", replicas: ">=2"}}
     name: alone
     for: 5s
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2

@@ -13,7 +13,7 @@ arms:
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
   - fault: {kill: apiservers}
-    when: {newReplicaSet: {deployment: kubia, replicas: ">=2"}}
+    when: {newReplicaSet: {deployment: kubia, image: "luksa/kubia:v2", replicas: ">=2"}}
     name: power-cut
     for: 6s
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2

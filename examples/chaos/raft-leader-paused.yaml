@@ -14,7 +14,7 @@ arms:
   - await: {rolledOut: {deployment: kubia}}
   - load: {service: kubia}
   - fault: {pause: raft-leader}
-    when: {newReplicaSet: {deployment: kubia, replicas: ">=2"}}
+    when: {newReplicaSet: {deployment: kubia, image: "luksa/kubia:v2", replicas: ">=2"}}
     name: frozen
     for: 3s
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2

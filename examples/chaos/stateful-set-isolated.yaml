@@ -40,7 +40,7 @@ arms:
     name: isolated
     when: {pods: {image: "luksa/kubia:v2", active: ">=1"}}
   - ctl: set image statefulset db db=luksa/kubia:v2
-  - await: {pods: {labels: {app: db}, ready: "<=2"}}
+  - await: {pods: {image: "luksa/kubia:v2", active: ">=1"}}
   - sleep: 7s
   - ctl: delete po --field-selector=spec.nodeName=node-1 -l app=db --force --grace-period=0
     exit: any

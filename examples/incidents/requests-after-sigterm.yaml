@@ -29,15 +29,15 @@ arms:
           spec:
             containers:
             - name: shop
-              image: luksa/kubia:v1
+              image: example/shop:v1
               readinessProbe: &probe {periodSeconds: 1, httpGet: {path: /, port: 8080}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop, clients: 4}
   - fault: {hold: {of: kubelets, kind: EndpointSlice, delay: 100ms}}
     name: late
   - barrier: endpoint updates are delayed
-  - ctl: set image deployment shop shop=luksa/kubia:v2
-  - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
+  - ctl: set image deployment shop shop=example/shop:v2
+  - await: {rolledOut: {deployment: shop, image: "example/shop:v2"}}
   - barrier: both are rolled out
   expect:
   - that: {failedRequests: ">=3"}
@@ -57,15 +57,15 @@ arms:
           spec:
             containers:
             - name: shop
-              image: luksa/kubia:v1
+              image: example/shop:v1
               readinessProbe: *probe
               # The fix.
               lifecycle: {preStop: {sleep: {seconds: 25}}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop, clients: 4}
   - barrier: endpoint updates are delayed
-  - ctl: set image deployment shop shop=luksa/kubia:v2
-  - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
+  - ctl: set image deployment shop shop=example/shop:v2
+  - await: {rolledOut: {deployment: shop, image: "example/shop:v2"}}
   - barrier: both are rolled out
   expect:
   - that: {failedRequests: 0}

@@ -24,6 +24,7 @@ pub mod catalog;
 mod edge;
 mod environment;
 mod firewall_rules;
+mod health_checks;
 pub mod lifecycle;
 pub mod multi_node;
 mod node_link;

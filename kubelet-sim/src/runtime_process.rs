@@ -2,19 +2,14 @@
 //! Services as kube-proxy does, runs the edge, and stands in for the health checks of a load balancer.
 
 use std::convert::Infallible;
-use std::net::IpAddr;
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, bail};
 use squall_api::Kind;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Selection};
-use squall_platform::net::UnixListener;
 use squall_server::flags::RuntimeFlags;
 use squall_server::{Gateway, Timing, Work};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use crate::agent::addresses::PodRange;
@@ -23,14 +18,8 @@ use crate::agent::routes::ServedNode;
 use crate::agent::runtime_client::{Runtime, Transport};
 use crate::agent::{node_client, services};
 use crate::edge::EdgeConfig;
-use crate::runtime::{self, InProcessRuntime, RuntimeConfig, SharedProxy};
-
-/// The time between two health checks, and the timeout of one.
-const HEALTH_CHECK_SECONDS: i64 = 10;
-/// The number of consecutive failed health checks after which a node gets no more connections.
-const UNHEALTHY_THRESHOLD: u32 = 2;
-/// The time between the end of a pause and the first new connection.
-const REJOIN_SECONDS: i64 = 1;
+use crate::health_checks;
+use crate::runtime::{self, InProcessRuntime, RuntimeConfig};
 
 /// Serves until `stopping` is cancelled. The containers stop with the runtime.
 pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
@@ -67,7 +56,7 @@ async fn serve_with_proxy(node: &str, flags: &RuntimeFlags, config: &RuntimeConf
     let edge = EdgeConfig { flags: &flags.containers, apiservers, ca: &tls.ca, link_port, timing };
     tokio::select! {
         failure = runtime::serve(config, &flags.socket, None) => failure,
-        failure = follow_health(&proxies, range.node().into(), flags, timing) => failure,
+        failure = health_checks::follow(&proxies, range.node().into(), flags, timing) => failure,
         failure = Box::pin(edge.serve(edge_proxy)) => failure,
         () = recording => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
@@ -79,49 +68,6 @@ async fn serve_with_proxy(node: &str, flags: &RuntimeFlags, config: &RuntimeConf
         }
         error = services::follow(&served_nodes, &client, &network, &recorder, &pods, delays) => {
             bail!("the service watch failed permanently: {error}")
-        }
-    }
-}
-
-/// Keeps the node out of the load balancers while it is cut off or frozen. As in Kubernetes, a node that has lost only
-/// its kubelet or its apiservers passes the health check.
-///
-/// A frozen process cannot close its sockets, so the command that pauses the runtime connects to it first.
-async fn follow_health(
-    proxies: &[SharedProxy],
-    node: IpAddr,
-    flags: &RuntimeFlags,
-    timing: Timing,
-) -> anyhow::Result<Infallible> {
-    let socket = format!("{}{}", flags.socket.display(), RuntimeFlags::PAUSE_SUFFIX);
-    let pauses = UnixListener::bind(Path::new(&socket)).with_context(|| format!("listening on {socket}"))?;
-    let period = timing.seconds(HEALTH_CHECK_SECONDS);
-    let withdraw = || async {
-        for proxy in proxies {
-            proxy.lock().await.withdraw(node).await;
-        }
-    };
-    let mut failures = 0_u32;
-    loop {
-        let check = async {
-            sleep(period).await;
-            timeout(period, Gateway::new(flags.gateway).is_cut_off()).await == Ok(true)
-        };
-        tokio::select! {
-            has_failed = check => failures = if has_failed { failures.saturating_add(1) } else { 0 },
-            Ok(mut announcement) = pauses.accept() => {
-                withdraw().await;
-                // The other side closes the stream after it has sent the signal, which may take a moment to arrive.
-                drop((announcement.write_u8(0).await, timeout(period, announcement.read_u8()).await));
-                sleep(timing.seconds(REJOIN_SECONDS)).await;
-            }
-        }
-        if failures >= UNHEALTHY_THRESHOLD {
-            withdraw().await;
-            continue;
-        }
-        for proxy in proxies {
-            proxy.lock().await.rejoin();
         }
     }
 }

@@ -121,7 +121,9 @@ impl Release {
 
     /// Starts the cluster in `dir`, and asserts that its objects are intact and its rollout completes.
     async fn assert_opens(&self, ctl: &Ctl, dir: &str) {
-        ctl.succeed(&format!("cluster up --detach --dir {dir}")).await.unwrap();
+        // The flag is refused unless a stored cluster has kept the recovery of its release.
+        let recovery = if dir == "restored" { "kubernetes" } else { "squall" };
+        ctl.succeed(&format!("cluster up --detach --dir {dir} --recovery {recovery}")).await.unwrap();
         let namespace = format!("--kubeconfig {dir}/kubeconfig -n {}", self.namespace(ctl, dir).await);
         for (query, expected) in self.queries {
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;

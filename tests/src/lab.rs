@@ -8,7 +8,7 @@ use squall_api::core::v1::{Pod, Service};
 use squall_api::{Kind, Object, manifest};
 use squall_checkers::agreement;
 use squall_client::{Api, Client, Encoding, Manifest, ResourceRef, WAIT_TIMEOUT, WriteOptions, wait_for};
-use squall_cluster::{Cluster, Lifetime, MemberName, Options, leaders, wait_until_ready};
+use squall_cluster::{Cluster, Lifetime, MemberName, Options, Recovery, leaders, wait_until_ready};
 use squall_server::ports;
 use tempfile::TempDir;
 
@@ -46,7 +46,13 @@ impl Lab {
     /// Starts a cluster of this size and waits until it is ready.
     pub async fn with_size(apiservers: usize, controller_managers: usize, nodes: usize) -> anyhow::Result<Self> {
         let options = Options { apiservers, controller_managers, nodes, ..Options::default() };
-        Self::start_in(tempfile::tempdir()?, options).await
+        Self::start_in(tempfile::tempdir()?, options, Recovery::default()).await
+    }
+
+    /// Like [`Self::with_size`], with the mechanisms of `--recovery squall`.
+    pub async fn sturdy(apiservers: usize, controller_managers: usize, nodes: usize) -> anyhow::Result<Self> {
+        let options = Options { apiservers, controller_managers, nodes, ..Options::default() };
+        Self::start_in(tempfile::tempdir()?, options, Recovery::Squall).await
     }
 
     /// Starts one apiserver, one controller-manager and two nodes. `images` is the YAML text of an image catalog, which
@@ -57,12 +63,13 @@ impl Lab {
         std::fs::write(&file, images)?;
         let options =
             Options { apiservers: 1, controller_managers: 1, nodes: 2, images: Some(file), ..Options::default() };
-        Self::start_in(dir, options).await
+        Self::start_in(dir, options, Recovery::default()).await
     }
 
-    async fn start_in(dir: TempDir, options: Options) -> anyhow::Result<Self> {
+    async fn start_in(dir: TempDir, options: Options, recovery: Recovery) -> anyhow::Result<Self> {
         binaries::directory()?;
         let mut cluster = Cluster::create(&dir.path().join(".squall"), options, Lifetime::Attached)?;
+        cluster.set_recovery(recovery)?;
         cluster.start_all()?;
         let client = cluster.client()?;
         wait_until_ready(&mut cluster, &client, WAIT_TIMEOUT).await?;

@@ -13,6 +13,7 @@ mod webhook;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use squall_api::cel::Value;
@@ -57,8 +58,8 @@ pub struct Admission<'a> {
     /// The versions of the object: the requested version, the storage version, then all other served versions.
     versions: Vec<ServedKind>,
     namespace: Option<Object>,
-    /// The parameters of a connection, which take the place of the new object. Null for a write.
-    parameters: Json,
+    /// What a subresource takes in place of the object, such as a `Scale` or the parameters of a connection. Otherwise null.
+    payload: JsonPair,
     /// Warnings for the client.
     pub warnings: Vec<String>,
 }
@@ -75,6 +76,7 @@ pub struct ObjectPair<'a> {
 /// The result of a webhook that matched and allowed the request.
 struct WebhookOutcome {
     changed: Option<Object>,
+    changed_payload: Option<Json>,
     warnings: Vec<String>,
 }
 
@@ -104,7 +106,7 @@ impl<'a> Admission<'a> {
             stored: stored.served(),
             versions,
             namespace,
-            parameters: Json::Null,
+            payload: JsonPair { new: Json::Null, old: Json::Null },
             warnings: Vec::new(),
         })
     }
@@ -112,10 +114,8 @@ impl<'a> Admission<'a> {
     /// Runs the mutating policies and then the mutating webhooks, in order. Returns the mutated object, or `None` for a
     /// delete.
     pub async fn mutate(&mut self, mut object: Option<Object>, old: Option<&Object>) -> Result<Option<Object>, Error> {
-        if let Some(new) = object.take() {
-            object = Some(self.run_mutating_policies(new, old, Reinvocation::Never).await?);
-        }
-        let before = object.clone();
+        object = self.run_mutating_policies(object, old, Reinvocation::Never).await?;
+        let before = (object.clone(), self.payload.new.clone());
         let hooks = self.webhooks(MUTATING)?;
         let mut reinvoke = Vec::new();
         for hook in &hooks {
@@ -128,10 +128,8 @@ impl<'a> Admission<'a> {
                 }
             }
         }
-        if before != object
-            && let Some(new) = object.take()
-        {
-            object = Some(self.run_mutating_policies(new, old, Reinvocation::IfNeeded).await?);
+        if before.0 != object || before.1 != self.payload.new {
+            object = self.run_mutating_policies(object, old, Reinvocation::IfNeeded).await?;
         }
         for (hook, last_output) in reinvoke {
             if last_output != object
@@ -156,16 +154,30 @@ impl<'a> Admission<'a> {
     }
 
     /// Runs the webhooks and the validating policies on the parameters of a connection.
-    pub async fn connect(mut self, parameters: Json) -> Result<(), Error> {
-        self.parameters = parameters;
-        self.parameters["apiVersion"] = "v1".into();
-        self.parameters["kind"] = self.request.connect_kind().into();
+    pub async fn connect(mut self, mut parameters: Json) -> Result<(), Error> {
+        parameters["apiVersion"] = "v1".into();
+        parameters["kind"] = self.request.connect_kind().into();
+        self.admit_payload(parameters, Json::Null).await.map(drop)
+    }
+
+    /// Runs all webhooks and policies on what a subresource takes in place of the object, and returns that as they left it.
+    pub async fn admit_payload(&mut self, new: Json, old: Json) -> Result<Json, Error> {
+        self.payload = JsonPair { new, old };
         self.mutate(None, None).await?;
-        self.validate(ObjectPair { new: None, old: None }).await
+        self.validate(ObjectPair { new: None, old: None }).await?;
+        Ok(self.payload.new.clone())
+    }
+
+    /// Returns whether a mutation applies to the payload.
+    fn has_mutable_payload(&self) -> bool {
+        !self.payload.new.is_null() && self.request.operation != Operation::Connect
     }
 
     fn record_outcome(&mut self, outcome: WebhookOutcome) -> Option<Object> {
         self.warnings.extend(outcome.warnings);
+        if let Some(changed) = outcome.changed_payload {
+            self.payload.new = changed;
+        }
         outcome.changed
     }
 
@@ -190,7 +202,9 @@ impl<'a> Admission<'a> {
     /// Returns the version in which a webhook or policy expects the object, or `None` if `matcher` does not match the
     /// request.
     fn matched_version(&self, matcher: &Matcher, pair: ObjectPair<'_>) -> Option<&ServedKind> {
-        let new = pair.new.map(Object::meta);
+        let metadata = |payload: &Json| ObjectMeta::deserialize(payload.get("metadata")?).ok();
+        let of_payload = self.has_mutable_payload().then(|| metadata(&self.payload.new).unwrap_or_default());
+        let new = pair.new.map(Object::meta).or(of_payload.as_ref());
         let old = pair.old.map(Object::meta);
         let namespace: Option<&ObjectMeta> = match self.stored.kind {
             Kind::Namespace => new.or(old),
@@ -207,7 +221,7 @@ impl<'a> Admission<'a> {
 
     /// Converts both objects to the `served` version, as JSON.
     async fn to_json(&self, pair: ObjectPair<'_>, served: &ServedKind) -> Result<JsonPair, Error> {
-        let mut objects = JsonPair { new: self.parameters.clone(), old: Json::Null };
+        let mut objects = JsonPair { new: self.payload.new.clone(), old: self.payload.old.clone() };
         if let Some(new) = pair.new {
             objects.new = convert_one(self.registry, new.clone(), served).await?.to_json();
         }
@@ -236,7 +250,7 @@ impl<'a> Admission<'a> {
             return Ok(None);
         };
         let objects = self.to_json(pair, served).await?;
-        let request = self.request.fields(served, pair.new.or(pair.old));
+        let request = self.request.fields(served, pair.new.or(pair.old), &self.payload.new);
         if !hook.conditions.is_empty() {
             let eval_context = self.eval_context(&objects, &request).with(NAMESPACE, Value::Null);
             match eval_context.matches(&hook.conditions, Scope::Webhook) {
@@ -267,8 +281,13 @@ impl<'a> Admission<'a> {
         if let Some(rejection) = response.rejection {
             return Err(rejection);
         }
+        let mut changed_payload = None;
         let changed = match response.patch {
             None => None,
+            Some(patch) if self.has_mutable_payload() => {
+                changed_payload = Some(Self::patched(object, &patch, served)?);
+                None
+            }
             Some(_) if pair.new.is_none() => {
                 return Err(Error::internal(format!(
                     "admission webhook {:?} attempted to modify the object, which is not supported for this operation",
@@ -277,7 +296,7 @@ impl<'a> Admission<'a> {
             }
             Some(patch) => Some(self.decode_mutated(Self::patched(object, &patch, served)?, served).await?),
         };
-        Ok(Some(WebhookOutcome { changed, warnings: response.warnings }))
+        Ok(Some(WebhookOutcome { changed, changed_payload, warnings: response.warnings }))
     }
 
     fn patched(mut json: Json, patch: &Patch, served: &ServedKind) -> Result<Json, Error> {

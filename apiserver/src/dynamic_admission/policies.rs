@@ -45,7 +45,8 @@ impl Admission<'_> {
             return Ok(None);
         }
         let objects = self.to_json(pair, served).await?;
-        let values = self.eval_context(&objects, &self.request.fields(served, pair.new.or(pair.old)));
+        let values =
+            self.eval_context(&objects, &self.request.fields(served, pair.new.or(pair.old), &self.payload.new));
         Ok(Some(PolicyInput { served, object: objects.new, values, params: self.params(policy, binding) }))
     }
 
@@ -53,11 +54,14 @@ impl Admission<'_> {
     /// every policy. It is [`Reinvocation::IfNeeded`] for the second pass, which runs only the policies that request
     /// reinvocation.
     pub(super) async fn run_mutating_policies(
-        &self,
-        mut new: Object,
+        &mut self,
+        mut new: Option<Object>,
         old: Option<&Object>,
         pass: Reinvocation,
-    ) -> Result<Object, Error> {
+    ) -> Result<Option<Object>, Error> {
+        if new.is_none() && !self.has_mutable_payload() {
+            return Ok(None);
+        }
         let policies = self.policies(&MUTATING)?;
         let bindings: Vec<(String, Binding)> = self.read_configs(MUTATING.bindings, "spec")?;
         for (name, binding) in &bindings {
@@ -66,7 +70,7 @@ impl Admission<'_> {
             else {
                 continue;
             };
-            let Some(input) = self.policy_input(policy, binding, ObjectPair { new: Some(&new), old }).await? else {
+            let Some(input) = self.policy_input(policy, binding, ObjectPair { new: new.as_ref(), old }).await? else {
                 continue;
             };
             let changed = input.params.and_then(|params| {
@@ -74,17 +78,23 @@ impl Admission<'_> {
                     policy.mutate(json, &input.values, params, input.served.kind)
                 })
             });
-            let changed = match changed {
-                Ok(json) => self.decode_mutated(json, input.served).await.map_err(|error| error.to_string()),
-                Err(problem) => Err(problem),
-            };
-            match changed {
-                Ok(changed) => new = changed,
-                Err(problem) => {
-                    if let Some(violation) = policy.handle_error(problem).first() {
-                        return Err(violation.mutation_error(new.kind(), &new.meta().name, &binding.policy_name, name));
-                    }
+            let problem = match changed {
+                Ok(json) if new.is_none() => {
+                    self.payload.new = json;
+                    continue;
                 }
+                Ok(json) => match self.decode_mutated(json, input.served).await {
+                    Ok(changed) => {
+                        new = Some(changed);
+                        continue;
+                    }
+                    Err(error) => error.to_string(),
+                },
+                Err(problem) => problem,
+            };
+            if let Some(violation) = policy.handle_error(problem).first() {
+                let object = new.as_ref().map_or(self.request.name(), |new| &new.meta().name);
+                return Err(violation.mutation_error(self.stored.kind, object, &binding.policy_name, name));
             }
         }
         Ok(new)

@@ -59,8 +59,8 @@ impl Request<'_> {
         &self.resource.name
     }
 
-    /// Returns the `AdmissionRequest` fields for an object in the `served` version.
-    pub fn fields(&self, served: &ServedKind, object: Option<&Object>) -> Value {
+    /// Returns the `AdmissionRequest` fields for an object in the `served` version, or for the `payload` of a subresource.
+    pub fn fields(&self, served: &ServedKind, object: Option<&Object>, payload: &Value) -> Value {
         let caller = &self.options.caller;
         let name = object.map_or("", |object| &object.meta().name);
         let name = if self.name().is_empty() { name } else { self.name() };
@@ -69,8 +69,9 @@ impl Request<'_> {
         fields["userInfo"] = json!({"username": caller.user(), "groups": caller.groups()});
         fields["dryRun"] = self.options.dry_run.into();
         fields["options"] = self.options();
-        if self.operation == Operation::Connect {
-            fields["kind"]["kind"] = self.connect_kind().into();
+        if let Some(api_version) = payload["apiVersion"].as_str() {
+            let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
+            fields["kind"] = json!({"group": group, "version": version, "kind": payload["kind"]});
             fields["requestKind"] = fields["kind"].clone();
         }
         if !caller.uid().is_empty() {

@@ -1,7 +1,6 @@
 //! The admin service of a member (one apiserver of the Raft group): status, metrics, membership, snapshots and the
 //! journal. The journal is the member's on-disk record of all applied changes.
 
-use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::StreamExt;
@@ -103,8 +102,8 @@ impl Admin for AdminService {
 
     async fn status(&self, request: Request<proto::StatusRequest>) -> Result<Response<proto::StatusReply>, Status> {
         let member = self.registry.member();
-        let barrier = member.read_barrier(later(Instant::now(), READY_TIMEOUT));
-        let quorum = self.registry.with_quorum(pin!(barrier)).await.is_ok();
+        let barrier = |_| member.read_barrier(later(Instant::now(), READY_TIMEOUT));
+        let quorum = self.registry.with_quorum(Duration::ZERO, barrier).await.is_ok();
         let ready = quorum && self.registry.is_bootstrapped();
         let status = member.status();
         let state = member.view().state();

@@ -2,11 +2,13 @@
 //! `registry`. The `grpc` and `rest` modules add no rules of their own.
 
 mod body;
+mod delete;
 mod events;
 mod kubelet;
 mod logs;
 mod metrics;
 mod once;
+mod payloads;
 mod read;
 mod review;
 mod slow_path;
@@ -31,12 +33,13 @@ use crate::request::ResourceRef;
 use crate::store::RequestId;
 
 pub use body::{Body, PROTOBUF_MAGIC};
+pub use delete::DeleteRequest;
 pub use logs::LogQuery;
 pub use metrics::metrics_kind;
 pub use read::{ListQuery, WatchQuery};
 pub use streams::{Command, Output, Ports};
 pub use tapped::{Watch, is_lost_response};
-pub use write::{DeleteRequest, PatchBody, TOKEN_REQUEST, check_patch_type};
+pub use write::{PatchBody, TOKEN_REQUEST, check_patch_type};
 
 /// Performs API operations on behalf of one caller.
 #[derive(Clone)]

@@ -18,9 +18,7 @@ impl Handlers {
         F: Future<Output = Result<Reply, Error>>,
     {
         if self.is_after_error && recovery::follows_kubernetes() {
-            return Err(Error::timeout(
-                "the write may or may not have been applied; as in Kubernetes, it is not repeated",
-            ));
+            return Err(Error::not_repeated("an earlier attempt has failed"));
         }
         // Admission reads the local state, which after a restart may lack webhooks and policies of any age.
         self.registry.catch_up().await?;

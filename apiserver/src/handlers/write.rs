@@ -1,4 +1,4 @@
-//! The verbs that change objects.
+//! The verbs that create and change objects.
 
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, FutureExt, join_all};
@@ -13,20 +13,21 @@ use squall_api::error::Reason;
 use squall_api::field::{Errors, Path};
 use squall_api::patch;
 use squall_api::policy::v1::Eviction;
-use squall_api::{Error, Kind, Object, metav1};
+use squall_api::{Error, Kind, Object};
 use squall_proto::TYPE_PREFIX;
 
 use super::body::check_yaml_keys;
+use super::payloads::PayloadType;
 use super::slow_path::ResourcePair;
 use super::tapped::{DryRun, RequestPayload};
 use super::traced::start_write_span;
 use super::versions::Change;
-use super::{Body, Handlers, ListQuery, derive_request_id};
-use crate::admission::{self, DeleteOptions};
+use super::{Body, DeleteRequest, Handlers, derive_request_id};
+use crate::admission;
 use crate::authorization::{Action, Target, Verb};
 use crate::conversion::storage_resource;
 use crate::heavy::run_on;
-use crate::registry::{Freshness, Listing, Reply, decode_stored, default_name_and_namespace};
+use crate::registry::{Freshness, Reply, default_name_and_namespace};
 use crate::request::{Protocol, ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
@@ -39,29 +40,6 @@ pub struct PatchBody {
     pub bytes: Bytes,
     /// How a server-side apply handles fields owned by other managers.
     pub on_conflict: OnConflict,
-}
-
-/// The options and preconditions of a delete.
-#[derive(Debug, Clone, Default)]
-pub struct DeleteRequest {
-    /// Grace period, propagation policy and required uid.
-    pub options: DeleteOptions,
-    /// Required resource version; empty for any.
-    pub version: String,
-}
-
-impl From<metav1::v1::DeleteOptions> for DeleteRequest {
-    fn from(given: metav1::v1::DeleteOptions) -> Self {
-        let required = given.preconditions.unwrap_or_default();
-        // `orphanDependents` is the older form of the propagation policy.
-        let older = given.orphan_dependents.map(|orphan| if orphan { "Orphan" } else { "Background" }.to_owned());
-        let options = DeleteOptions {
-            grace_period: given.grace_period_seconds,
-            propagation: given.propagation_policy.or(older).unwrap_or_default(),
-            uid: required.uid.unwrap_or_default(),
-        };
-        Self { options, version: required.resource_version.unwrap_or_default() }
-    }
 }
 
 /// A write in progress. The future is boxed because it takes several kilobytes, which would otherwise be part of the
@@ -158,12 +136,15 @@ impl Handlers {
         let options = self.with_caller(options);
         match resource.subresource {
             Subresource::Binding => {
-                let (binding, warnings) = body.checked_message("core.v1.Binding", options.validation)?;
+                let of_type = PayloadType("core.v1.Binding", "v1");
+                let (binding, warnings) = self.admitted_payload(&resource, body, of_type, &options).await?;
                 Ok(Reply { warnings, ..self.registry.bind(&resource, &binding, &options).await? })
             }
             Subresource::Eviction => self.evict(&resource, body, options).await,
             Subresource::Token => {
-                let (requested, warnings) = body.checked_message::<TokenRequest>(TOKEN_REQUEST, options.validation)?;
+                let of_type = PayloadType(TOKEN_REQUEST, "authentication.k8s.io/v1");
+                let (requested, warnings) =
+                    self.admitted_payload::<TokenRequest>(&resource, body, of_type, &options).await?;
                 let issued = self.registry.issue_token(&resource, requested, self.caller.node()).await?;
                 let object = Any { type_url: format!("{TYPE_PREFIX}{TOKEN_REQUEST}"), value: issued.encode_to_vec() };
                 Ok(Reply { object, warnings, deleted: false, created: true, is_unchanged: false })
@@ -183,7 +164,8 @@ impl Handlers {
     }
 
     async fn evict(&self, pod: &ResourceRef, body: Body, mut options: WriteOptions) -> Result<Reply, Error> {
-        let (eviction, warnings) = body.checked_message::<Eviction>("policy.v1.Eviction", options.validation)?;
+        let of_type = PayloadType("policy.v1.Eviction", "policy/v1");
+        let (eviction, warnings) = self.admitted_payload::<Eviction>(pod, body, of_type, &options).await?;
         let given = eviction.delete_options.unwrap_or_default();
         let mut errors = Errors::default();
         admission::validate_delete_options(&given, &mut errors);
@@ -260,7 +242,11 @@ impl Handlers {
         let options = if may_create { self.upsert_options(&resource, options) } else { self.with_caller(options) };
         if resource.subresource == Subresource::Scale {
             let (scale, warnings) = body.checked_message::<Scale>("autoscaling.v1.Scale", options.validation)?;
-            return Ok(Reply { warnings, ..self.registry.update_scale(&resource, &scale, &options).await? });
+            let (registry, resource, scale) = (&self.registry, &resource, &scale);
+            let update = |options| async move { registry.update_scale(resource, scale, &options).await };
+            let mut reply = Box::pin(self.write_scale(resource, options, update)).await?;
+            reply.warnings.extend(warnings);
+            return Ok(reply);
         }
         let mut new = body.object(&resource, options.validation)?;
         if options.protocol == Protocol::Rest {
@@ -333,7 +319,9 @@ impl Handlers {
                 let mut scale = Body::Yaml(body.bytes).value("Scale")?;
                 check_message("autoscaling.v1.Scale", &mut scale, FieldValidation::Strict)
                     .map_err(|error| Error::unexplained(format!("failed to create typed patch object: {error}")))?;
-                return self.registry.apply_scale(&resource, &scale, body.on_conflict, &options).await;
+                let (registry, resource, scale, on_conflict) = (&self.registry, &resource, &scale, body.on_conflict);
+                let apply = |options| async move { registry.apply_scale(resource, scale, on_conflict, &options).await };
+                return Box::pin(self.write_scale(resource, options, apply)).await;
             }
             let options = self.upsert_options(&resource, options);
             let duplicates = check_yaml_keys(&body.bytes, options.validation)?;
@@ -357,80 +345,13 @@ impl Handlers {
                 let change = Change::Patch(&patch);
                 Box::pin(self.change_slow(ResourcePair::new(&resource, stored), &change, &options)).await
             }
+            None if resource.subresource == Subresource::Scale => {
+                let (registry, resource, patch) = (&self.registry, &resource, &patch);
+                let patch = |options| async move { registry.patch(resource, patch, &options).await };
+                Box::pin(self.write_scale(resource, options, patch)).await
+            }
             None => self.registry.patch(&resource, &patch, &options).await,
         }
-    }
-
-    /// Deletes an object, or marks it for deletion.
-    pub async fn delete(
-        &self,
-        resource: &ResourceRef,
-        delete_request: &DeleteRequest,
-        options: WriteOptions,
-    ) -> Result<Reply, Error> {
-        let (options, _span) = start_write_span("delete", resource, options);
-        let guard =
-            self.start_request(Verb::Delete, resource, RequestPayload::Nothing, DryRun(options.dry_run)).await?;
-        let options = self.with_caller(options);
-        guard
-            .finish(self.write_once(&options, || self.delete_authorized(resource, delete_request, &options)).await)
-            .await
-    }
-
-    async fn delete_authorized(
-        &self,
-        resource: &ResourceRef,
-        delete_request: &DeleteRequest,
-        options: &WriteOptions,
-    ) -> Result<Reply, Error> {
-        match self.slow_path_resource(resource)? {
-            Some(stored) => {
-                Box::pin(self.delete_slow(ResourcePair::new(resource, &stored), delete_request, options)).await
-            }
-            None => self.registry.delete(resource, &delete_request.options, &delete_request.version, options).await,
-        }
-    }
-
-    /// Deletes the objects of a collection one after the other, and returns them as they were before the deletion.
-    pub async fn delete_collection(
-        &self,
-        resource: &ResourceRef,
-        query: &ListQuery,
-        delete_request: &DeleteRequest,
-        options: WriteOptions,
-    ) -> Result<Listing, Error> {
-        let guard = self
-            .start_request(Verb::DeleteCollection, resource, RequestPayload::Query(query), DryRun(options.dry_run))
-            .await?;
-        guard.finish(self.delete_all(resource, query, delete_request, options).await).await
-    }
-
-    async fn delete_all(
-        &self,
-        resource: &ResourceRef,
-        query: &ListQuery,
-        delete_request: &DeleteRequest,
-        options: WriteOptions,
-    ) -> Result<Listing, Error> {
-        // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
-        let options = WriteOptions { request_id: None, is_repeatable: false, ..self.with_caller(options) };
-        let reader = Self::new(self.registry.clone(), squall_server::identity::Caller::server());
-        let listing = reader.list(resource, query, usize::MAX).await?;
-        let mut deleted = Vec::new();
-        for entry in &listing.entries {
-            let object = decode_stored(resource, entry)?;
-            let meta = object.meta();
-            let target = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..resource.clone() };
-            // The reply is discarded, so it need not be converted to the requested version.
-            let target = storage_resource(&self.registry, &target)?.unwrap_or(target);
-            match self.delete_authorized(&target, delete_request, &options).await {
-                Ok(_) => deleted.push(entry.clone()),
-                // Another request deleted it first.
-                Err(error) if error.is(Reason::NotFound) => {}
-                Err(error) => return Err(error),
-            }
-        }
-        Ok(Listing { entries: deleted, ..listing })
     }
 
     /// Returns the options for a write that may create the object.
@@ -438,7 +359,7 @@ impl Handlers {
         WriteOptions { create_denied: self.authorize(Verb::Create, resource).err(), ..self.with_caller(options) }
     }
 
-    fn with_caller(&self, options: WriteOptions) -> WriteOptions {
+    pub(super) fn with_caller(&self, options: WriteOptions) -> WriteOptions {
         WriteOptions { caller: self.caller.clone(), ..options }
     }
 }

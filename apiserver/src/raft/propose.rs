@@ -27,24 +27,31 @@ fn bytes_of(transaction: &Transaction) -> usize {
     transaction.writes.iter().filter_map(|write| Some(write.value.as_ref()?.len())).sum()
 }
 
+/// Counts a proposal when it ends, also if its caller has given up.
+struct ProposalCount<'a> {
+    metrics: &'a metrics::Metrics,
+    outcome: metrics::Outcome,
+}
+
+impl Drop for ProposalCount<'_> {
+    fn drop(&mut self) {
+        self.metrics.record_proposal(self.outcome);
+    }
+}
+
 impl Member {
     /// Applies a transaction on the current leader. On success, the transaction is durable on a quorum and applied on
     /// this member. Retries with the same request ID until there is a result or the deadline expires.
     pub async fn propose(&self, transaction: Transaction, deadline: Instant) -> Result<Outcome, ProposeError> {
         let start = Instant::now();
-        let result = self.propose_until(transaction, deadline).await;
-        let metrics = self.metrics();
-        match &result {
-            Ok(outcome) => {
-                metrics.commit.observe(start.elapsed());
-                metrics.record_proposal(match outcome {
-                    Outcome::Applied(_) => metrics::Outcome::Applied,
-                    Outcome::CompareFailed(..) => metrics::Outcome::Refused,
-                });
-            }
-            Err(_) => metrics.record_proposal(metrics::Outcome::Unconfirmed),
-        }
-        result
+        let mut count = ProposalCount { metrics: self.metrics(), outcome: metrics::Outcome::Unconfirmed };
+        let outcome = self.propose_until(transaction, deadline).await?;
+        self.metrics().commit.observe(start.elapsed());
+        count.outcome = match outcome {
+            Outcome::Applied(_) => metrics::Outcome::Applied,
+            Outcome::CompareFailed(..) => metrics::Outcome::Refused,
+        };
+        Ok(outcome)
     }
 
     async fn propose_until(&self, transaction: Transaction, deadline: Instant) -> Result<Outcome, ProposeError> {

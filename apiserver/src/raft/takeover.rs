@@ -17,7 +17,6 @@ use squall_proto::squall::raft::v1 as proto;
 use super::member::Member;
 use super::types::{LogId, Vote};
 use super::wire;
-use crate::platform::Network;
 
 /// Timeout of a connection attempt, and of a request to another follower.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(200);
@@ -57,15 +56,21 @@ impl Drop for AppendStreamGuard {
     }
 }
 
+impl Member {
+    /// Returns whether so many voters have exited that the others cannot form a quorum.
+    pub async fn has_majority_exited(&self) -> bool {
+        let status = self.status();
+        let others = status.voters.iter().filter(|(id, _)| **id != status.id);
+        let exits = join_all(others.map(|(_, url)| has_exited(self, url))).await;
+        exits.into_iter().filter(|has_exited| *has_exited).count() >= status.voters.len().div_ceil(2).max(1)
+    }
+}
+
 async fn take_over_from(member: Member, vote: Vote) {
     let leader = vote.leader_id.node_id;
     let status = member.status();
     let Some(url) = status.voters.get(&leader) else { return };
-    let Some(address) = member.peers().route(url).rsplit("//").next().map(str::to_owned) else { return };
-    if status.leader != Some(leader)
-        || !status.voters.contains_key(&status.id)
-        || !is_connection_refused(member.peers().network(), &address).await
-    {
+    if status.leader != Some(leader) || !status.voters.contains_key(&status.id) || !has_exited(&member, url).await {
         return;
     }
     let Ok(own) = member.last_log_id().await else { return };
@@ -79,7 +84,7 @@ async fn take_over_from(member: Member, vote: Vote) {
     if metrics.vote != vote {
         return;
     }
-    tracing::info!(leader = %address, "the leader's process has exited; starting an election");
+    tracing::info!(leader = %url, "the leader's process has exited; starting an election");
     if let Err(error) = member.raft().handle_transfer_leader(TransferLeaderRequest::new(vote, status.id, None)).await {
         tracing::debug!(%error, "failed to start an election");
     }
@@ -93,9 +98,11 @@ async fn last_log(member: &Member, url: &str) -> Option<Option<LogId>> {
     wire::log_id_from_proto(reply.into_inner().last).ok()
 }
 
-/// Returns whether connections to an address are refused. Retries, because an exiting process may hold its port
+/// Returns whether connections to another member are refused. Retries, because an exiting process may hold its port
 /// briefly.
-async fn is_connection_refused(network: &dyn Network, address: &str) -> bool {
+async fn has_exited(member: &Member, url: &str) -> bool {
+    let (network, route) = (member.peers().network(), member.peers().route(url));
+    let address = route.rsplit("//").next().unwrap_or_default();
     for _ in 0..PROBE_ATTEMPTS {
         match tokio::time::timeout(PROBE_TIMEOUT, network.probe(address.to_owned())).await {
             Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => return true,

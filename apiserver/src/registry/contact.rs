@@ -1,14 +1,14 @@
 //! Detects when this member (one apiserver of the Raft group) has lost contact with the quorum. Its watches would then
-//! silently miss changes. Its watches therefore end, its requests fail at once, and clients move to another member.
+//! silently miss changes. Its watches therefore end, its requests fail, and clients move to another member.
 
 use std::convert::Infallible;
-use std::pin::Pin;
+use std::pin::pin;
 use std::time::Duration;
 
 use squall_api::Error;
 use squall_api::timing::later;
 use squall_server::recovery;
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use super::Registry;
@@ -24,15 +24,26 @@ const RECHECK_INTERVAL: Duration = Duration::from_millis(500);
 const PERIODS_PER_CHECK: u32 = 2;
 /// The quorum counts as lost if it does not respond for this long. A normal election is shorter, so it ends no watch.
 const CHECK_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// A request that has waited for this long has the quorum checked at once.
+const SUSPICIOUS_WAIT: Duration = Duration::from_millis(300);
+/// The least time that a request gets while the quorum is not lost. It is real time, so that a busy machine fails none.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// How long Kubernetes lets a read wait for a quorum: `--request-timeout` of kube-apiserver.
+pub const READ_LIMIT: Duration = Duration::from_mins(1);
+/// How long Kubernetes lets a write wait for a quorum: `ReqTimeout` of etcd.
+pub const WRITE_LIMIT: Duration = Duration::from_secs(7);
 
 /// Whether contact with the quorum has been lost, as of the last check.
 pub struct Contact {
     lost: watch::Sender<bool>,
+    /// Asks for a check.
+    suspicion: Notify,
 }
 
 impl Default for Contact {
     fn default() -> Self {
-        Self { lost: watch::Sender::new(false) }
+        Self { lost: watch::Sender::new(false), suspicion: Notify::new() }
     }
 }
 
@@ -49,15 +60,22 @@ impl Registry {
                 continue;
             }
             drop(group_changed);
-            for _ in 0..if lost { 0 } else { PERIODS_PER_CHECK } {
-                applied.mark_unchanged();
-                tokio::time::sleep(IDLE_PERIOD).await;
-                if !applied.has_changed().unwrap_or(false) {
-                    break;
+            let is_due = async {
+                for _ in 0..if lost { 0 } else { PERIODS_PER_CHECK } {
+                    applied.mark_unchanged();
+                    tokio::time::sleep(IDLE_PERIOD).await;
+                    if !applied.has_changed().unwrap_or(false) {
+                        break;
+                    }
                 }
-            }
+            };
+            let is_suspected = tokio::select! {
+                biased;
+                () = is_due => false,
+                () = self.inner.contact.suspicion.notified() => true,
+            };
             let started = Instant::now();
-            lost = !self.member().can_reach_quorum(later(started, CHECK_TIMEOUT)).await;
+            lost = self.is_quorum_lost(later(started, CHECK_TIMEOUT), is_suspected).await;
             let changed = self.inner.contact.lost.send_if_modified(|current| std::mem::replace(current, lost) != lost);
             match (changed, lost) {
                 (true, true) => tracing::warn!("lost the quorum: a majority of the apiservers does not respond"),
@@ -70,18 +88,44 @@ impl Registry {
         }
     }
 
-    /// Runs work that needs a quorum. Fails as soon as this member knows that it has none. A write that had already started
-    /// may still be applied. Kubernetes' recovery instead lets the work wait until its deadline.
-    pub async fn with_quorum<T>(
-        &self,
-        work: Pin<&mut impl Future<Output = Result<T, ProposeError>>>,
-    ) -> Result<T, Error> {
-        let mut lost = self.contact_lost();
+    /// Checks the quorum. If a request is waiting, the check does not wait for members that have exited.
+    async fn is_quorum_lost(&self, deadline: Instant, is_suspected: bool) -> bool {
         tokio::select! {
             biased;
-            _ = lost.wait_for(|lost| *lost), if !recovery::follows_kubernetes() => Err(Error::no_quorum()),
+            is_reached = self.member().can_reach_quorum(deadline) => !is_reached,
+            true = self.member().has_majority_exited(), if is_suspected => true,
+        }
+    }
+
+    /// Runs work that needs a quorum, and passes it its deadline. Without a quorum, it fails after `limit` of cluster time,
+    /// or at once with `--recovery squall`. A write that had already started may still be applied.
+    pub async fn with_quorum<T, F>(&self, limit: Duration, work: impl FnOnce(Instant) -> F) -> Result<T, Error>
+    where
+        F: Future<Output = Result<T, ProposeError>>,
+    {
+        let (started, wait) = (Instant::now(), recovery::timing().map_or(Duration::ZERO, |it| it.real_time(limit)));
+        let work = pin!(work(later(started, wait.max(REQUEST_TIMEOUT))));
+        tokio::select! {
+            biased;
+            () = self.give_up(started, wait) => Err(Error::no_quorum()),
             result = work => result.map_err(|error| if self.has_lost_contact() { Error::no_quorum() } else { error.into() }),
         }
+    }
+
+    /// Returns when a request has waited for `wait`, and the quorum is lost.
+    async fn give_up(&self, started: Instant, wait: Duration) {
+        if !self.has_lost_contact() {
+            tokio::time::sleep(SUSPICIOUS_WAIT).await;
+            // While a cluster starts, the other members may not be listening yet.
+            if self.is_caught_up() {
+                self.inner.contact.suspicion.notify_one();
+            }
+        }
+        if !wait.is_zero() {
+            tokio::time::sleep_until(later(started, wait)).await;
+        }
+        // This cannot fail, because `self` holds the sender.
+        drop(self.contact_lost().wait_for(|lost| *lost).await);
     }
 
     /// Returns whether this member can serve requests, from local state only. `/readyz` reports this to load balancers.

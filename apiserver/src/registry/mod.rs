@@ -52,10 +52,8 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use squall_api::timing::later;
 use squall_api::{Error, Object};
 use tokio::runtime::Handle;
-use tokio::time::Instant;
 
 use crate::admission::Range;
 use crate::front_proxy::FrontProxy;
@@ -78,11 +76,6 @@ pub use stored::{decode, decode_stored, encoded_any_len, stored_to_any};
 pub use tokens::TokenError;
 pub use write::{Reply, create_on_update, default_name_and_namespace, default_namespace};
 
-/// Time limit of a request.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-/// The same limits in Kubernetes: `--request-timeout` of kube-apiserver, and `ReqTimeout` of etcd.
-const KUBERNETES_READ_TIMEOUT: Duration = Duration::from_mins(1);
-const KUBERNETES_WRITE_TIMEOUT: Duration = Duration::from_secs(7);
 /// How long to wait for a revision that this member has not reached yet.
 const REVISION_TIMEOUT: Duration = Duration::from_secs(3);
 
@@ -269,13 +262,6 @@ impl Registry {
     #[must_use]
     pub fn member(&self) -> &Member {
         &self.inner.member
-    }
-
-    fn deadline(in_kubernetes: Duration) -> Instant {
-        later(
-            Instant::now(),
-            if squall_server::recovery::follows_kubernetes() { in_kubernetes } else { REQUEST_TIMEOUT },
-        )
     }
 }
 

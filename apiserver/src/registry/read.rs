@@ -1,6 +1,5 @@
 //! Gets and lists.
 
-use std::pin::pin;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
@@ -13,6 +12,7 @@ use squall_api::{Error, Object};
 use squall_server::faults::mutants::Mutant;
 use tokio::time::Instant;
 
+use super::contact::READ_LIMIT;
 use super::freshness::{Freshness, VersionOptions};
 use super::page::Continuation;
 use super::{REVISION_TIMEOUT, Registry, decode_stored, stored_to_any};
@@ -171,7 +171,7 @@ impl Registry {
         self.state(Freshness::Any).await.map(drop)
     }
 
-    fn is_caught_up(&self) -> bool {
+    pub(super) fn is_caught_up(&self) -> bool {
         self.inner.is_caught_up.load(Ordering::Acquire)
     }
 
@@ -182,8 +182,7 @@ impl Registry {
             Freshness::Exact(_) => false,
         };
         if needs_quorum && !Mutant::LocalReads.is_on() {
-            let deadline = Self::deadline(super::KUBERNETES_READ_TIMEOUT);
-            self.with_quorum(pin!(self.member().read_barrier(deadline))).await?;
+            self.with_quorum(READ_LIMIT, |deadline| self.member().read_barrier(deadline)).await?;
             self.inner.is_caught_up.store(true, Ordering::Release);
         }
         match freshness {

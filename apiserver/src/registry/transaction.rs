@@ -1,13 +1,12 @@
 //! Builds and proposes store transactions.
 
-use std::pin::pin;
-
 use prost::Message;
 use squall_api::author::Author;
 use squall_api::{Error, Object};
 use squall_server::faults::mutants::Mutant;
 
 use super::Registry;
+use super::contact::WRITE_LIMIT;
 use crate::admission;
 use crate::request::WriteOptions;
 use crate::store::{Compare, Outcome, RequestId, Revision, State, Target, Transaction, Write};
@@ -34,12 +33,7 @@ impl Registry {
         }
         let author = self.author(options).encode_to_vec().into();
         let transaction = Transaction { request_id, compares, writes, author };
-        let deadline = Self::deadline(super::KUBERNETES_WRITE_TIMEOUT);
-        let outcome = self.with_quorum(pin!(self.member().propose(transaction, deadline))).await;
-        if outcome.as_ref().is_err_and(Error::is_no_quorum) {
-            self.member().metrics().record_proposal(crate::metrics::Outcome::Unconfirmed);
-        }
-        outcome
+        self.with_quorum(WRITE_LIMIT, |deadline| self.member().propose(transaction, deadline)).await
     }
 
     /// Fails if this registry rejects all writes.

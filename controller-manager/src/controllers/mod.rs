@@ -32,7 +32,7 @@ mod volume_users;
 use squall_client::Client;
 use squall_server::Timing;
 
-use crate::runtime::{Caches, Handle, start};
+use crate::runtime::{Caches, Handle, start, start_for_pods};
 
 /// Starts a controller. Dropping the handle stops it.
 pub type StartFn = fn(&Caches, &Client, Timing) -> Handle;
@@ -43,16 +43,16 @@ const CONTROLLERS: &[(&str, StartFn)] = &[
         start(deployment::DeploymentController { timing }, caches, client.clone())
     }),
     ("replicaset-controller", |caches, client, timing| {
-        start(replicas::ReplicaSetController::new(timing), caches, client.clone())
+        start_for_pods(replicas::ReplicaSetController::new(timing), caches, client.clone(), timing)
     }),
     ("replicationcontroller-controller", |caches, client, timing| {
-        start(replicas::ReplicationControllerController::new(timing), caches, client.clone())
+        start_for_pods(replicas::ReplicationControllerController::new(timing), caches, client.clone(), timing)
     }),
     ("daemonset-controller", |caches, client, timing| {
-        start(daemon_set::DaemonSetController::new(timing), caches, client.clone())
+        start_for_pods(daemon_set::DaemonSetController::new(timing), caches, client.clone(), timing)
     }),
     ("statefulset-controller", |caches, client, timing| {
-        start(stateful_set::StatefulSetController::new(timing), caches, client.clone())
+        start_for_pods(stateful_set::StatefulSetController::new(timing), caches, client.clone(), timing)
     }),
     ("scheduler", |caches, client, _| start(scheduler::Scheduler, caches, client.clone())),
     ("endpointslice-controller", |caches, client, _| {

@@ -14,6 +14,7 @@ use squall_client::events::Recorder;
 use squall_client::{Client, Error, Reason, Shown};
 use squall_platform::task::JoinSet;
 use squall_platform::time::Instant;
+use squall_server::Timing;
 use squall_server::faults::mutants::Mutant;
 use squall_server::lean;
 use tokio::sync::broadcast::error::RecvError;
@@ -26,6 +27,8 @@ use super::queue::{Attempt, Key, Queue};
 
 /// After a full resync, pause for this many times as long as the resync took.
 const RESYNC_COOLDOWN_FACTOR: u32 = 10;
+/// The maximum backoff of client-go's `DefaultControllerRateLimiter`.
+const KUBERNETES_MAX_BACKOFF_SECONDS: i64 = 1_000;
 
 /// A controller, which maps changes to keys, observes the state of a key, and plans actions from that state.
 pub trait Controller: Send + Sync + 'static {
@@ -73,6 +76,15 @@ pub struct Handle {
 
 /// Starts a controller that writes through this client.
 pub fn start<C: Controller>(controller: C, caches: &Caches, client: Client) -> Handle {
+    start_with(controller, caches, client, Queue::default())
+}
+
+/// Starts a controller of pods. As in Kubernetes, only its backoff retries a pod that a quota or a webhook has refused.
+pub fn start_for_pods<C: Controller>(controller: C, caches: &Caches, client: Client, timing: Timing) -> Handle {
+    start_with(controller, caches, client, Queue::new(Some(timing.seconds(KUBERNETES_MAX_BACKOFF_SECONDS))))
+}
+
+fn start_with<C: Controller>(controller: C, caches: &Caches, client: Client, queue: Queue) -> Handle {
     let (recorder, recording) = Recorder::new(client.clone(), C::NAME, "");
     let runner = Arc::new(Runner {
         name: C::NAME,
@@ -80,7 +92,7 @@ pub fn start<C: Controller>(controller: C, caches: &Caches, client: Client) -> H
         schema_defined_kinds: controller.schema_defined_kinds(),
         controller: Box::new(controller),
         caches: caches.clone(),
-        queue: Queue::default(),
+        queue,
         executor: Executor::new(client, recorder),
         key_states: Mutex::default(),
     });

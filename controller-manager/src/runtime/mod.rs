@@ -19,7 +19,7 @@ mod untyped;
 pub use action::{Action, Plan, Scaling};
 pub use cached_kind::CachedKind;
 pub use caches::{Caches, ObjectChange};
-pub use controller::{Controller, Handle, start};
+pub use controller::{Controller, Handle, start, start_for_pods};
 pub use custom_resources::served_kinds;
 pub use graph::{Lookup, ObjectRef};
 pub use queue::Key;

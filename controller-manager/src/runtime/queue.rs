@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 
 /// Backoff after the first failure (Kubernetes: 5 ms, doubled each time).
 const INITIAL_BACKOFF: Duration = Duration::from_millis(5);
-/// Maximum backoff. Kubernetes waits up to 1,000 s, which is too long for a local test cluster.
+/// The usual maximum backoff. Kubernetes waits longer, but most of its controllers also retry on a timer.
 const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
 /// Identifies an object to reconcile, by namespace and name.
@@ -51,6 +51,8 @@ pub enum Attempt {
 pub struct Queue {
     state: Mutex<State>,
     notify: Notify,
+    /// Replaces the usual maximum backoff.
+    max_backoff: Option<Duration>,
 }
 
 #[derive(Debug, Default)]
@@ -110,6 +112,11 @@ impl State {
 }
 
 impl Queue {
+    /// Creates a queue with its own maximum backoff, or with the usual one.
+    pub fn new(max_backoff: Option<Duration>) -> Self {
+        Self { max_backoff, ..Self::default() }
+    }
+
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock()
     }
@@ -169,7 +176,9 @@ impl Queue {
             Attempt::Succeeded => drop(state.failures.remove(&key)),
             Attempt::Failed => {
                 let failures = state.failures.entry(key.clone()).or_default();
-                let backoff = INITIAL_BACKOFF.saturating_mul(1 << (*failures).min(20)).min(MAX_BACKOFF);
+                let backoff = INITIAL_BACKOFF
+                    .saturating_mul(1 << (*failures).min(20))
+                    .min(self.max_backoff.unwrap_or(MAX_BACKOFF));
                 *failures = failures.saturating_add(1);
                 state.schedule(key.clone(), later(Instant::now(), backoff));
             }

@@ -109,6 +109,16 @@ impl Selector {
         })
     }
 
+    /// Returns labels that meet the requirements for a value or for a key. This function is not part of the stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn example(&self) -> Labels {
+        let keys = self.0.iter().filter(|it| it.operator == Operator::Exists).map(|it| (it.key.clone(), String::new()));
+        let values =
+            self.indexable_requirements().filter_map(|(key, values)| Some((key.to_owned(), values.first()?.clone())));
+        keys.chain(values).collect()
+    }
+
     /// Whether the labels meet every requirement.
     #[must_use]
     pub fn matches(&self, labels: &Labels) -> bool {

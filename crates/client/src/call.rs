@@ -30,8 +30,7 @@ pub struct WatchFailure {
 
 impl From<Error> for WatchFailure {
     fn from(error: Error) -> Self {
-        let cause = if matches!(error, Error::Api(_)) { Cause::Response } else { Cause::Silence };
-        Self { error, cause }
+        Self { error, cause: Cause::Response }
     }
 }
 
@@ -54,7 +53,7 @@ impl Client {
                 if is_transport_error(&status) {
                     self.endpoints.fail_over(index);
                     let error = unreachable_error(&self.endpoints(), &status);
-                    let cause = if is_refused_or_reset(&status) { Cause::Down } else { Cause::Silence };
+                    let cause = if is_refused_or_reset(&status) { Cause::Down(index) } else { Cause::Silence(index) };
                     return Err(WatchFailure { error, cause });
                 }
                 let error = api_error(&status);
@@ -65,7 +64,10 @@ impl Client {
             }
             Err(_) => {
                 self.endpoints.fail_over(index);
-                Err(unreachable_error(&self.endpoints(), &timed_out()).into())
+                Err(WatchFailure {
+                    error: unreachable_error(&self.endpoints(), &timed_out()),
+                    cause: Cause::Silence(index),
+                })
             }
         }
     }
@@ -126,7 +128,7 @@ impl Client {
                 let age = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
                 attempt_request.metadata_mut().insert(REQUEST_AGE, age.into());
             }
-            if attempts.has_had_error() {
+            if self.follows_recovery && attempts.first_error().is_some() {
                 attempt_request.metadata_mut().insert(AFTER_ERROR, MetadataValue::from_static("true"));
             }
             // Boxed because the future is several kilobytes, which every caller would otherwise have to move.
@@ -138,6 +140,9 @@ impl Client {
                 }
                 Ok(Err(status)) if !is_transport_error(&status) && status.code() != Code::Unavailable => {
                     let error = api_error(&status);
+                    if let Some(first) = attempts.first_error().filter(|_| error.is_not_repeated()) {
+                        return Err(squall_api::Error::not_repeated(first.message()).into());
+                    }
                     lagging = lagging.saturating_add(usize::from(error.is(Reason::Timeout)));
                     let may_repeat = self.on_outage != OnOutage::NeverRepeat && lagging < self.endpoints.len();
                     if !error.is(Reason::Timeout) || !may_repeat {

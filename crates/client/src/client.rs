@@ -62,6 +62,8 @@ pub struct Client {
     field_manager: &'static str,
     pub(crate) deadline: Duration,
     pub(crate) on_outage: OnOutage,
+    /// Whether the cluster's recovery mode decides if a write is repeated after an error.
+    pub(crate) follows_recovery: bool,
     /// Called when a call has failed at every apiserver, and tries them again.
     pub(crate) on_retry: Option<fn(&Error)>,
     /// Called after each request.
@@ -109,7 +111,7 @@ impl Client {
         let connect =
             connector(tls::client(files).map_err(unreadable)?, link_port.map_or(Route::Internal, Route::Proxied));
         let origin = tls::caller(files).map_err(unreadable)?.map(|caller| Origin { caller, link_port });
-        Endpoints::new(endpoints, connect, origin).map(Self::with_endpoints)
+        Ok(Self::with_endpoints(Endpoints::new(endpoints, connect, origin)?).following_recovery(true))
     }
 
     /// Creates a client for `endpoints` that opens its connections with `connect`.
@@ -125,6 +127,7 @@ impl Client {
             field_manager: "",
             deadline: DEFAULT_DEADLINE,
             on_outage: OnOutage::Retry,
+            follows_recovery: false,
             on_retry: None,
             observer: None,
             gate: None,
@@ -189,6 +192,14 @@ impl Client {
     #[must_use]
     pub fn waiting_for_quorum(&self) -> Self {
         Self { on_outage: OnOutage::WaitForQuorum, ..self.clone() }
+    }
+
+    /// Sets whether a write is repeated after an error only in a cluster with `--recovery squall`. This function is not
+    /// part of the stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn following_recovery(self, follows_recovery: bool) -> Self {
+        Self { follows_recovery, ..self }
     }
 
     /// Returns a client whose calls end with the first error of an attempt that may have reached an apiserver. A call that

@@ -10,7 +10,7 @@ use squall_platform::is_simulated;
 use squall_platform::net::TcpStream;
 use squall_server::identity::Caller;
 use squall_server::ports;
-use squall_server::{direct, grpc};
+use squall_server::{direct, grpc, recovery};
 use tonic::transport::{Channel, ClientTlsConfig, Endpoint, Error as TransportError, Uri};
 use tower::Service as _;
 
@@ -20,7 +20,10 @@ use crate::stub::Stub;
 
 /// The connect timeout. It includes the TLS handshake, because the kernel accepts TCP connections for a frozen process.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
-const KEEPALIVE: Duration = Duration::from_secs(2);
+/// How long a connection may be silent before it gets a ping, and how long the answer may take.
+const KEEPALIVE: [Duration; 2] = [Duration::from_secs(2); 2];
+/// The same in client-go: `readIdleTimeoutSeconds` and `pingTimeoutSeconds`.
+const CLIENT_GO_KEEPALIVE: [Duration; 2] = [Duration::from_secs(30), Duration::from_secs(15)];
 
 /// A function that creates a channel to an endpoint. The channel connects on first use and reconnects whenever it
 /// breaks.
@@ -133,12 +136,14 @@ impl Endpoints {
 }
 
 fn new_connection(address: &str, connect: &Connect, origin: Option<&Origin>) -> Result<Connection, Error> {
+    let [idle, ping] =
+        recovery::timing().map_or(KEEPALIVE, |timing| CLIENT_GO_KEEPALIVE.map(|it| timing.real_time(it)));
     let channel = || -> Result<Channel, TransportError> {
         connect(
             Endpoint::from_shared(address.to_owned())?
                 .connect_timeout(CONNECT_TIMEOUT)
-                .http2_keep_alive_interval(KEEPALIVE)
-                .keep_alive_timeout(KEEPALIVE)
+                .http2_keep_alive_interval(idle)
+                .keep_alive_timeout(ping)
                 .keep_alive_while_idle(true),
         )
     };

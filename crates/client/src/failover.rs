@@ -35,8 +35,8 @@ pub struct Attempts {
     apiservers: usize,
     count: usize,
     refused: usize,
-    /// Whether an attempt that may have reached an apiserver has ended with an error, and not in silence.
-    has_had_error: bool,
+    /// The first error of an attempt that may have reached an apiserver. Silence is no error.
+    first_error: Option<Status>,
     /// How many of the latest attempts were refused, reset or told that there is no quorum. Other attempts got no response.
     rejected_in_a_row: usize,
     /// The latest response that named a lost quorum, and the number of its attempt.
@@ -52,7 +52,7 @@ impl Attempts {
             apiservers,
             count: 0,
             refused: 0,
-            has_had_error: false,
+            first_error: None,
             rejected_in_a_row: 0,
             no_quorum: None,
             rejection: None,
@@ -65,7 +65,9 @@ impl Attempts {
         let kind = io_error_kind(&status);
         let has_no_quorum = api_error(&status).is_no_quorum();
         let is_rejected = has_no_quorum || is_refused_or_reset(&status);
-        self.has_had_error |= kind != Some(ConnectionRefused) && (is_rejected || !is_transport_error(&status));
+        if kind != Some(ConnectionRefused) && (is_rejected || !is_transport_error(&status)) {
+            self.first_error.get_or_insert_with(|| status.clone());
+        }
         self.count = self.count.saturating_add(1);
         self.refused = self.refused.saturating_add(usize::from(kind == Some(ConnectionRefused)));
         self.rejected_in_a_row = if is_rejected { self.rejected_in_a_row.saturating_add(1) } else { 0 };
@@ -91,9 +93,9 @@ impl Attempts {
         self.refused < self.count
     }
 
-    /// Returns whether an attempt that may have reached an apiserver has ended with an error.
-    pub const fn has_had_error(&self) -> bool {
-        self.has_had_error
+    /// Returns the first error of an attempt that may have reached an apiserver.
+    pub const fn first_error(&self) -> Option<&Status> {
+        self.first_error.as_ref()
     }
 
     /// Returns whether the call must fail before its deadline.
@@ -104,7 +106,7 @@ impl Attempts {
             OnOutage::Retry => self.refused == self.count && self.count >= self.apiservers.saturating_mul(2),
             OnOutage::WaitForQuorum if self.no_quorum.is_some() => self.start.elapsed() >= QUORUM_WAIT,
             OnOutage::Fail | OnOutage::WaitForQuorum => is_rejected_by_all,
-            OnOutage::NeverRepeat => is_rejected_by_all || self.has_had_error,
+            OnOutage::NeverRepeat => is_rejected_by_all || self.first_error.is_some(),
         }
     }
 

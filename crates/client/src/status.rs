@@ -21,6 +21,10 @@ pub fn api_error(status: &Status) -> Error {
         Code::Unavailable | Code::Unknown => Error::unavailable(message),
         // This code can mean an oversized message, which would fail again, so set no retry delay.
         Code::ResourceExhausted => Error::new(Reason::TooManyRequests, message.to_owned(), None),
+        // The gRPC library refuses a message above the server's limit with this code.
+        Code::OutOfRange => {
+            Error::new(Reason::RequestEntityTooLarge, format!("Request entity too large: {message}"), None)
+        }
         Code::InvalidArgument => Error::bad_request(message),
         Code::Unimplemented => Error::new(Reason::MethodNotAllowed, message.to_owned(), None),
         Code::Unauthenticated => Error::unauthorized(),

@@ -1,8 +1,9 @@
 //! The delays before a watch is opened again.
 //!
-//! With `--recovery kubernetes`, they are those of client-go's `Reflector`. An apiserver of Kubernetes that has restarted
+//! With Kubernetes' recovery, they are those of client-go's `Reflector`. An apiserver of Kubernetes that has restarted
 //! also has no history to resume from (`getAllEventsSinceLocked` in `watch_cache.go`), which costs one more delay.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_server::Timing;
@@ -21,10 +22,10 @@ const REFLECTOR_RESET: Duration = Duration::from_mins(2);
 pub enum Cause {
     /// The apiserver has responded with an error, such as that it has no quorum.
     Response,
-    /// The apiserver has not responded.
-    Silence,
-    /// No apiserver runs at the address.
-    Down,
+    /// The apiserver with this index has not responded.
+    Silence(usize),
+    /// No apiserver runs at the address with this index.
+    Down(usize),
 }
 
 /// The failed attempts of one watch.
@@ -32,9 +33,12 @@ pub enum Cause {
 pub struct WatchBackoff {
     /// The number of failures since the last message.
     failures: u32,
-    /// How many of the latest failures got no response, and how many found no apiserver running.
-    unanswered_in_a_row: usize,
-    down_in_a_row: usize,
+    /// The apiservers that have not responded in this round of attempts, and those of them that were not running. All
+    /// watches of a client move on together, so one of them may meet the same apiserver again and again.
+    unanswered: BTreeSet<usize>,
+    down: BTreeSet<usize>,
+    /// Whether a whole round has got no response.
+    is_cut_off: bool,
     /// Whether all apiservers were down since the watch was last open.
     has_restarted: bool,
     /// When client-go's backoff was last used, and its next delay.
@@ -43,8 +47,8 @@ pub struct WatchBackoff {
 
 impl WatchBackoff {
     /// Records that the watch has received a message.
-    pub const fn succeed(&mut self) {
-        (self.failures, self.unanswered_in_a_row, self.down_in_a_row) = (0, 0, 0);
+    pub fn succeed(&mut self) {
+        *self = Self { has_restarted: self.has_restarted, reflector: self.reflector, ..Self::default() };
     }
 
     /// Records a failed attempt at one of several apiservers, and returns the delay before the next attempt. `kubernetes`
@@ -52,16 +56,22 @@ impl WatchBackoff {
     pub fn fail(&mut self, cause: Cause, apiservers: usize, kubernetes: Option<Timing>) -> Duration {
         let own = INITIAL_DELAY.saturating_mul(2_u32.saturating_pow(self.failures)).min(MAX_DELAY);
         self.failures = self.failures.saturating_add(1);
-        self.unanswered_in_a_row =
-            if cause == Cause::Response { 0 } else { self.unanswered_in_a_row.saturating_add(1) };
-        self.down_in_a_row = if cause == Cause::Down { self.down_in_a_row.saturating_add(1) } else { 0 };
-        self.has_restarted |= self.down_in_a_row >= apiservers;
-        // kube-apiserver serves watches from its cache, and a load balancer would choose one that runs.
-        match kubernetes.filter(|_| self.unanswered_in_a_row >= apiservers) {
-            Some(timing) if self.unanswered_in_a_row.is_multiple_of(apiservers) => self.next_reflector_delay(timing),
-            Some(_) => INITIAL_DELAY,
-            None => own,
+        match cause {
+            Cause::Response => (self.unanswered, self.down, self.is_cut_off) = Default::default(),
+            Cause::Silence(index) => self.unanswered.extend([index]),
+            Cause::Down(index) => {
+                self.unanswered.insert(index);
+                self.down.insert(index);
+            }
         }
+        // kube-apiserver serves watches from its cache, and a load balancer would choose one that runs.
+        let Some(timing) = kubernetes else { return own };
+        if self.unanswered.len() < apiservers {
+            return if self.is_cut_off { INITIAL_DELAY } else { own };
+        }
+        self.has_restarted |= self.down.len() >= apiservers;
+        (self.unanswered, self.down, self.is_cut_off) = (BTreeSet::new(), BTreeSet::new(), true);
+        self.next_reflector_delay(timing)
     }
 
     /// Records that the watch could be opened. Returns a delay if Kubernetes would have expired it instead.
@@ -93,17 +103,17 @@ mod tests {
     async fn kubernetes_backs_off_after_each_round_and_once_more_after_a_restart() {
         let mut backoff = WatchBackoff::default();
         for millis in [800, 1_600, 3_200, 6_400, 12_800, 25_600, 30_000] {
-            assert_eq!(backoff.fail(Cause::Down, 2, KUBERNETES), INITIAL_DELAY);
-            assert!(is_jittered(backoff.fail(Cause::Down, 2, KUBERNETES), millis), "{millis}");
+            assert_eq!(backoff.fail(Cause::Down(0), 2, KUBERNETES), INITIAL_DELAY);
+            assert!(is_jittered(backoff.fail(Cause::Down(1), 2, KUBERNETES), millis), "{millis}");
         }
         assert!(is_jittered(backoff.expiry(KUBERNETES).unwrap(), 30_000));
         assert_eq!(backoff.expiry(KUBERNETES), None);
 
         backoff.succeed();
         tokio::time::advance(REFLECTOR_RESET * 2).await;
-        assert!(is_jittered(backoff.fail(Cause::Silence, 1, KUBERNETES), 800));
+        assert!(is_jittered(backoff.fail(Cause::Silence(0), 1, KUBERNETES), 800));
         assert_eq!(backoff.expiry(KUBERNETES), None, "a cut restarts no apiserver");
-        for cause in [Cause::Response, Cause::Down, Cause::Down].repeat(10) {
+        for cause in [Cause::Response, Cause::Down(1), Cause::Down(2), Cause::Down(1)].repeat(10) {
             assert!(backoff.fail(cause, 3, KUBERNETES) <= MAX_DELAY, "one apiserver still runs");
         }
     }
@@ -111,7 +121,7 @@ mod tests {
     #[test]
     fn squall_waits_at_most_a_second() {
         let mut backoff = WatchBackoff::default();
-        let delays = Vec::from_iter((0..40).map(|_| backoff.fail(Cause::Down, 3, None)));
+        let delays = Vec::from_iter((0..40).map(|_| backoff.fail(Cause::Down(0), 3, None)));
         assert_eq!((delays[0], delays[1], delays[39]), (INITIAL_DELAY, INITIAL_DELAY * 2, MAX_DELAY));
         assert_eq!(backoff.expiry(None), None);
     }

@@ -20,8 +20,9 @@ use crate::pki::SERVICE_ACCOUNT_KEY;
 use crate::process::Lifetime;
 use crate::programs::Programs;
 
-/// The file in which the nodes record lost connections, relative to the cluster directory.
-pub const LOSSES: &str = "logs/lost-connections.jsonl";
+/// The file in which the nodes record the output of real programs, which can explain lost requests. It is relative to the
+/// cluster directory.
+pub const LOSSES: &str = "logs/programs.jsonl";
 /// The maximum size of each apiserver's journal, which is its history of all changes to objects.
 pub const JOURNAL_MIB: u64 = 1024;
 /// How much less often a leader without rivals renews its Lease. Otherwise, most writes of an idle simulation would be
@@ -235,8 +236,8 @@ fn fault_flags(dir: &ClusterDir, member: MemberName) -> FaultFlags {
         faults: Some(faults_socket(member).into()),
         link_faults: applies_link_faults.then(|| LINK_FAULTS.into()),
         link_end: applies_link_faults.then(|| End::at_gateway(member).unwrap_or(End::Member(member)).to_string()),
-        kubernetes_recovery: (!dir.description.recovery.is_default()).then_some(dir.options().timing),
         mutant: dir.options().mutant.clone(),
+        ..FaultFlags::of(dir.description.recovery, dir.options().timing)
     }
 }
 

@@ -28,7 +28,7 @@ pub struct Description {
     /// The current options.
     pub options: Options,
     /// How the members recover from faults.
-    #[serde(default, skip_serializing_if = "Recovery::is_default")]
+    #[serde(default = "Recovery::of_unmarked_cluster")]
     pub recovery: Recovery,
     /// The number of API servers that founded the Raft group. They are numbered from 0.
     pub founders: usize,

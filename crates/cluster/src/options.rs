@@ -42,7 +42,7 @@ pub struct Options {
     /// Whether nodes apply endpoint removals with the maximum delay of kube-proxy.
     #[serde(default)]
     pub late_services: bool,
-    /// Whether nodes record each Service connection that a pod did not respond to.
+    /// Whether nodes record the output of real programs in one file, so that a report can explain lost requests.
     #[serde(default)]
     pub losses: bool,
     /// Whether API servers keep a journal, which records every change to an object and who made it.

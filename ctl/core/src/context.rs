@@ -195,7 +195,7 @@ fn warn_about_outage(error: &squall_client::Error) {
 /// Returns the client of a cluster. For an external cluster, also returns the connection that the client uses.
 async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Arc<dyn Connection>>), Failure> {
     let native = |client: Client| {
-        let client = target.impersonate(client)?.with_field_manager(FIELD_MANAGER);
+        let client = target.impersonate(client)?.with_field_manager(FIELD_MANAGER).following_recovery(true);
         Ok((request_timeout(global).map(|timeout| client.with_deadline(timeout)).unwrap_or(client), None))
     };
     if target.is_squall() || is_simulated() {

@@ -69,7 +69,6 @@ pub fn real_settings(pod: &Pod, container: &Container) -> RealSettings {
         fs_group: shared.fs_group.and_then(id),
         added_capabilities: capabilities.add,
         dropped_capabilities: capabilities.drop,
-        stop_signal: container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.stop_signal.clone()),
     }
 }
 

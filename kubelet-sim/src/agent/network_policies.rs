@@ -8,13 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use serde_json::Value;
+use squall_api::Kind;
 use squall_api::core::v1::{Namespace, Pod};
-use squall_api::kinds::{Meta, is_pod_terminal};
-use squall_api::metav1::v1::ObjectMeta;
-use squall_api::{Kind, Object};
+use squall_api::kinds::is_pod_terminal;
 use squall_client::{Cache, Change, Client, Error, Selection};
-use squall_network_policy::{Cluster, PodView, Policy, Rules, compile};
+use squall_network_policy::{Cluster, PodView, Policy, Rules, WatchedPolicy, compile};
 use squall_proto::squall::cri::v1::firewall_client::FirewallClient;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
@@ -52,12 +50,6 @@ enum Coverage {
     NotNeeded,
     /// Those of the pods with these UIDs, if they are among the first `starts` container starts.
     Pods { uids: HashSet<String>, starts: u64 },
-}
-
-/// A NetworkPolicy in the cache.
-struct WatchedPolicy {
-    metadata: ObjectMeta,
-    policy: Policy,
 }
 
 impl NetworkPolicies {
@@ -209,27 +201,6 @@ impl NetworkPolicies {
         }
         tracing::debug!(%status, "could not send the firewall rules to the runtime");
         is_permanent(&status)
-    }
-}
-
-impl Meta for WatchedPolicy {
-    fn meta(&self) -> &ObjectMeta {
-        &self.metadata
-    }
-
-    fn meta_mut(&mut self) -> &mut ObjectMeta {
-        &mut self.metadata
-    }
-}
-
-impl TryFrom<Object> for WatchedPolicy {
-    type Error = Kind;
-
-    fn try_from(object: Object) -> Result<Self, Kind> {
-        let Object::Kept(object) = object else { return Err(object.kind()) };
-        let metadata = object.metadata.clone();
-        let policy = Policy::from_spec(&metadata.name, &metadata.namespace, object.at(".spec").unwrap_or(&Value::Null));
-        Ok(Self { metadata, policy })
     }
 }
 

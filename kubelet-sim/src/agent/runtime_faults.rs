@@ -1,4 +1,4 @@
-//! The fault that makes a kubelet's runtime hang.
+//! The faults that keep a kubelet from using its runtime, while the containers keep running.
 
 use std::future::poll_fn;
 use std::sync::Arc;
@@ -22,11 +22,16 @@ pub fn client(transport: Transport) -> Runtime {
     })))
 }
 
-/// Waits until no fault makes the runtime hang.
+/// Returns whether a fault has stopped the runtime, which then fails its health checks at once.
+pub fn is_down() -> bool {
+    process().on_pods(|fault| fault.effect() == PodEffect::RuntimeDown).inspect(|found| found.count()).is_some()
+}
+
+/// Waits until no fault makes the runtime hang, or has stopped it.
 pub async fn wait_while_hung() {
     let faults = process();
     let mut updates = faults.updates();
-    let hang = || faults.on_pods(|fault| fault.effect() == PodEffect::Hang);
+    let hang = || faults.on_pods(|fault| matches!(fault.effect(), PodEffect::Hang | PodEffect::RuntimeDown));
     let Some(found) = hang() else { return };
     found.count();
     while updates.changed().await.is_ok() && hang().is_some() {}

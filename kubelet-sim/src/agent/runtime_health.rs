@@ -9,6 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use super::runtime_client::Runtime;
+use super::runtime_faults;
 
 /// The runtime is down if it has not responded for this many seconds (Kubernetes: `maxWaitForContainerRuntime`).
 const MAX_SILENCE_SECONDS: i64 = 30;
@@ -57,8 +58,8 @@ impl RuntimeHealth {
             let start = Instant::now();
             // Without a container, this request does no work.
             let request = Box::pin(runtime.sync_ports(cri::SyncPortsRequest::default()));
-            let response = timeout(timing.seconds(REQUEST_TIMEOUT_SECONDS), request).await;
-            let is_up = matches!(response, Ok(Ok(_)));
+            let response = timeout(timing.seconds(REQUEST_TIMEOUT_SECONDS), request);
+            let is_up = !runtime_faults::is_down() && matches!(response.await, Ok(Ok(_)));
             if is_up && start.elapsed() >= timing.seconds(MAX_SILENCE_SECONDS) {
                 self.late_response.notify_one();
             }

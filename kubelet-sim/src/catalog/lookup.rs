@@ -175,15 +175,12 @@ fn short_name(name: &str) -> &str {
 const MISSING_MARKERS: [&str; 8] =
     ["missing", "nonexistent", "non-existent", "nonexisting", "not-exist", "notexist", "notfound", "not-found"];
 
-/// Returns whether the name marks the image as nonexistent, such as `nginx:does-not-exist` or `webserver:404`. Users
-/// pick such names when they want a rollout to get stuck.
+/// Returns whether the name marks the image as nonexistent, such as `nginx:does-not-exist`. Users pick such names
+/// when they want a rollout to get stuck.
 fn name_implies_missing(name: &str) -> bool {
     let last = name.rsplit('/').next().unwrap_or(name);
-    let words: Vec<&str> = last.split('@').next().unwrap_or(last).split([':', '.', '_']).collect();
-    words.iter().any(|word| {
-        let word = word.to_ascii_lowercase();
-        word == "404" || MISSING_MARKERS.iter().any(|missing| word.contains(missing))
-    })
+    let name = last.split('@').next().unwrap_or(last).to_ascii_lowercase();
+    MISSING_MARKERS.iter().any(|marker| name.contains(marker))
 }
 
 /// Returns whether a catalog entry matches an image. For example, `nginx:*` matches `nginx:1.27` and `nginx@sha256:…`.
@@ -220,7 +217,7 @@ mod tests {
         for name in ["shop:1", "mine/shop:2", "process:./web"] {
             assert_eq!(catalog.real_source(name), None, "{name}");
         }
-        for name in ["shop:2", "nginx", "a:404"] {
+        for name in ["shop:2", "nginx", "a:missing"] {
             assert_eq!(catalog.real_source(name), Some(RealSource::Named(name.to_owned())));
         }
         assert_eq!(catalog.real_source("alias:2"), Some(RealSource::Cached("web:2".to_owned())));
@@ -243,7 +240,6 @@ mod tests {
     fn image_with_missing_marker_is_not_found_unless_listed() {
         let catalog = Catalog::load(None).unwrap();
         for name in [
-            "webserver:404",
             "nginx:nonexistent",
             "nginx:1.161",
             "docker.io/library/nginx:does-not-exist",
@@ -253,11 +249,11 @@ mod tests {
         ] {
             assert!(catalog.find(name).is_none(), "{name}");
         }
-        for name in ["nginx:1.27", "missing.example.com/shop:1", "shop:1404", "shop:v404", "a/missing/b:1"] {
+        for name in ["nginx:1.27", "missing.example.com/shop:1", "shop:404", "shop:1.404", "a/missing/b:1"] {
             assert!(catalog.find(name).is_some(), "{name}");
         }
-        let own = Catalog::parse("images: [{name: 'shop:404'}]").unwrap();
-        assert!(own.find("shop:404").is_some());
+        let own = Catalog::parse("images: [{name: 'shop:missing'}]").unwrap();
+        assert!(own.find("shop:missing").is_some());
     }
 
     #[test]

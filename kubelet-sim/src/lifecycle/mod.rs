@@ -314,6 +314,10 @@ pub fn decide(
             planner.actions = vec![Action::Restart];
         }
     }
+    let readiness_ends = (0..planner.slots.len()).filter_map(|index| status::ready_after_exit(&planner, index));
+    if let Some(end) = readiness_ends.filter(|end| now < *end && *end < Timestamp::MAX).min() {
+        planner.wake(end);
+    }
     let status = status::status(&planner, states, addresses);
     Decision { status, actions: planner.actions, events: planner.events, wake_at: planner.wake_at }
 }

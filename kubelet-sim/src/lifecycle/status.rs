@@ -10,7 +10,7 @@ use squall_api::metav1::v1::Time;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::restart::could_restart_all;
-use super::{Addresses, DEADLINE_EXCEEDED, Image, Planner, Role, StartStep, Unhealthy};
+use super::{Addresses, DEADLINE_EXCEEDED, Image, Planner, Role, StartStep, Unhealthy, backoff};
 
 /// The conditions that a kubelet writes, in the order that Kubernetes uses. Other conditions are left unchanged.
 const KUBELET_CONDITIONS: [&str; 6] =
@@ -105,7 +105,10 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
     let ready = match role {
         // Kubernetes: an init container is ready once it has completed.
         Role::Init => planner.is_initialized(index),
-        Role::Sidecar | Role::Main => is_running && view.started && view.ready && !view.is_forced_unready,
+        Role::Sidecar | Role::Main if !is_running => {
+            ready_after_exit(planner, index).is_some_and(|end| planner.now < end)
+        }
+        Role::Sidecar | Role::Main => view.started && view.ready && !view.is_forced_unready,
         Role::Ephemeral => false,
     };
     ContainerStatus {
@@ -122,6 +125,17 @@ fn container_status(planner: &Planner<'_>, index: usize, state: ContainerState) 
         resources: Some(planner.actual_resources(index)),
         ..ContainerStatus::default()
     }
+}
+
+/// Returns until when a container of a deleted pod stays ready after its exit, if it does. Kubernetes builds the next status
+/// only when the last container has exited, so until then only a failing probe changes the readiness.
+pub fn ready_after_exit(planner: &Planner<'_>, index: usize) -> Option<Timestamp> {
+    let (_, container, view) = planner.slots[index];
+    let exit = view.current.as_ref()?.exit.as_ref().filter(|_| planner.is_deleted() && !planner.all_exited())?;
+    planner.stored_status(index).filter(|stored| stored.ready)?;
+    let Some(probe) = &container.readiness_probe else { return Some(Timestamp::MAX) };
+    let seconds = i64::from(probe.period_seconds).saturating_mul(probe.failure_threshold.into());
+    Some(backoff::after(Timestamp::from_nanosecond(exit.finished_at.into()).ok()?, planner.timing.seconds(seconds)))
 }
 
 /// Returns the status of a container that was stopped for a new image or new resources, until it has started again.

@@ -294,10 +294,10 @@ impl Containers {
                 let log = log.clone();
                 let meter = meter.clone();
                 let backend = Backend::Real(started.process.clone());
-                let losses = self.inner.config.dialer.losses.clone();
+                let programs = self.inner.config.program_log.clone();
                 (
                     backend,
-                    async move { started.run(control, &log, &meter, &|line| losses.record_output(&info, line)).await }
+                    async move { started.run(control, &log, &meter, &|line| programs.record(&info, line)).await }
                         .boxed(),
                 )
             }

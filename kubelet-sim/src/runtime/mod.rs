@@ -5,7 +5,7 @@
 //! runs real programs. Both backends use `network`, and `containers` picks the backend for each container. `service`
 //! implements the API. `control`, `freezer`, `limits`, `log`, `usage` and `termination_message` contain code that the
 //! backends share. `images` looks up and pulls images, and `image_volumes` provides their files as volumes.
-//! `memory_volumes` clears what a reboot would lose.
+//! `memory_volumes` clears what a reboot would lose. `program_log` keeps the output of real programs for reports.
 
 mod backend;
 mod containers;
@@ -19,6 +19,7 @@ mod memory_volumes;
 mod network;
 #[cfg_attr(any(not(target_os = "linux"), feature = "portable"), path = "process/portable.rs")]
 mod process;
+mod program_log;
 mod service;
 mod simulated;
 mod termination_message;
@@ -40,9 +41,9 @@ use tonic::service::Routes;
 use crate::catalog::{CatalogSource, Project, UnknownImages};
 use network::Services;
 use network::dialer::{Dialer, LinkLookup};
-use network::loss_log::LossLog;
 use network::proxy::{Proxy, Retries};
 use process::LazySupervisor;
+use program_log::ProgramLog;
 use service::RuntimeService;
 
 pub use process::{SandboxFeature, check_sandbox, run_client};
@@ -55,6 +56,7 @@ pub use simulated::command::SIMULATED_NOTICE;
 pub struct RuntimeConfig {
     catalog: CatalogSource,
     dialer: Dialer,
+    program_log: ProgramLog,
     retries: Retries,
     /// The Services that containers can resolve.
     services: Services,
@@ -75,12 +77,12 @@ impl RuntimeConfig {
         let unknown_images = if flags.strict_images { UnknownImages::Reject } else { UnknownImages::Run };
         let catalog = CatalogSource::open(flags.images.as_deref(), unknown_images)?;
         let listeners = Arc::new(Semaphore::new(Semaphore::MAX_PERMITS));
-        let dialer = Dialer::new(gateway, LossLog::open(flags.losses.as_deref())?);
+        let (dialer, program_log) = (Dialer::new(gateway), ProgramLog::open(flags.losses.as_deref())?);
         let services = Services::default();
         let paths = DataPaths::for_cluster();
         let supervisors = LazySupervisor::new(flags.process_images).map(Arc::new);
         let project = Arc::new(Project::at(flags.program_dir.as_deref().unwrap_or(Path::new("."))));
-        Ok(Self { catalog, dialer, retries, services, listeners, paths, supervisors, project })
+        Ok(Self { catalog, dialer, program_log, retries, services, listeners, paths, supervisors, project })
     }
 
     /// Kills all real programs and waits until they have exited.
@@ -117,5 +119,5 @@ pub(crate) async fn serve(
 
 /// Creates a proxy whose backends are in this process, and so need no gateway.
 pub(crate) fn local_proxy() -> SharedProxy {
-    Arc::new(Proxy::new(Dialer::new(Gateway::default(), LossLog::default()), Retries::None).into())
+    Arc::new(Proxy::new(Dialer::new(Gateway::default()), Retries::None).into())
 }

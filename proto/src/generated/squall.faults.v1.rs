@@ -412,6 +412,8 @@ pub enum PodEffect {
     Unready = 4,
     /// All requests of a kubelet to its runtime hang, whatever `ids` says. The containers keep running.
     Hang = 5,
+    /// The same, but the kubelet's health checks of its runtime fail at once.
+    RuntimeDown = 6,
 }
 impl PodEffect {
     /// String value of the enum field names used in the ProtoBuf definition.
@@ -426,6 +428,7 @@ impl PodEffect {
             Self::Freeze => "POD_EFFECT_FREEZE",
             Self::Unready => "POD_EFFECT_UNREADY",
             Self::Hang => "POD_EFFECT_HANG",
+            Self::RuntimeDown => "POD_EFFECT_RUNTIME_DOWN",
         }
     }
     /// Creates an enum from field names used in the ProtoBuf definition.
@@ -437,6 +440,7 @@ impl PodEffect {
             "POD_EFFECT_FREEZE" => Some(Self::Freeze),
             "POD_EFFECT_UNREADY" => Some(Self::Unready),
             "POD_EFFECT_HANG" => Some(Self::Hang),
+            "POD_EFFECT_RUNTIME_DOWN" => Some(Self::RuntimeDown),
             _ => None,
         }
     }

@@ -326,15 +326,6 @@ cases:
   spec: {"serviceName": "s", "selector": {"matchLabels": {"app": "a"}}, "template": {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}, "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"partition": -1}}}
   errors:
   - "spec.updateStrategy.rollingUpdate.partition: Invalid value: -1: must be greater than or equal to 0"
-# The next two cases are not recorded. Kubernetes validates the field only with the gate MaxUnavailableStatefulSet.
-- case: "no unavailable pods"
-  spec: {"serviceName": "s", "selector": {"matchLabels": {"app": "a"}}, "template": {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}, "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0}}}
-  errors:
-  - "spec.updateStrategy.rollingUpdate.maxUnavailable: Invalid value: 0: cannot be 0"
-- case: "too many unavailable pods"
-  spec: {"serviceName": "s", "selector": {"matchLabels": {"app": "a"}}, "template": {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "i"}]}}, "updateStrategy": {"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": "101%"}}}
-  errors:
-  - "spec.updateStrategy.rollingUpdate.maxUnavailable: Invalid value: \"101%\": must not be greater than 100%"
 - case: "no restarts"
   spec: {"serviceName": "s", "selector": {"matchLabels": {"app": "a"}}, "template": {"metadata": {"labels": {"app": "a"}}, "spec": {"containers": [{"name": "c", "image": "i"}], "restartPolicy": "Never"}}}
   errors:

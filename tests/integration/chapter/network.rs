@@ -90,7 +90,7 @@ async fn members_lose_their_links() -> Result<()> {
 
 #[tokio::test]
 async fn member_without_a_quorum_says_so_and_clients_move_on() -> Result<()> {
-    let lab = Lab::with_size(3, 1, 0).await?;
+    let lab = Lab::sturdy(3, 1, 0).await?;
     let ctl = lab.ctl()?;
     ctl.succeed("fault cut apiserver-2 apiservers").await?;
     let isolated = format!("get namespaces --server {}", lab.cluster.apiserver_url(2));

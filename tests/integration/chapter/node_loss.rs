@@ -1,8 +1,10 @@
 //! Tests nodes that are lost or deleted, and then return.
 
+use rustix::process::Signal;
 use squall_api::core::v1::Node;
 use squall_api::kinds::is_pod_ready;
 use squall_client::{Api, DeleteParams};
+use squall_tests::processes::send_signal;
 use squall_tests::{Lab, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
@@ -73,4 +75,25 @@ async fn deleted_node_registers_again_only_when_its_kubelet_restarts() {
     .await
     .unwrap();
     lab.wait_for_rollout("kubia").await.unwrap();
+}
+
+#[tokio::test]
+async fn node_that_is_frozen_from_outside_leaves_the_load_balancer() -> anyhow::Result<()> {
+    let lab = Lab::with_size(1, 1, 2).await?;
+    let ctl = lab.ctl()?;
+    ctl.succeed("cordon node-1").await?;
+    lab.create(KUBIA).await?;
+    let address = lab.service_address().await?;
+    let runtime =
+        lab.cluster.state("runtime-1".parse().map_err(anyhow::Error::msg)?).1.and_then(|pid| pid.try_into().ok());
+    for signal in [Signal::STOP, Signal::CONT, Signal::STOP] {
+        send_signal(runtime, signal)?;
+        let all_served = wait_for("30 responses in a row", || async {
+            let responses =
+                futures_util::future::join_all((0..30).map(|_| squall_checkers::traffic::get(address))).await;
+            responses.into_iter().try_for_each(|response| response.map(drop)).map_err(|error| error.to_string())
+        });
+        all_served.await?;
+    }
+    send_signal(runtime, Signal::CONT)
 }

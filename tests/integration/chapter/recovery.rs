@@ -1,15 +1,16 @@
-//! Tests `--recovery kubernetes`, and that a run without it names what it has relied on. The cases run in a simulation with
-//! Kubernetes' timing.
+//! Tests that a cluster recovers as Kubernetes does by default, and that a run with `--recovery squall` names what it has
+//! relied on.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::Value;
+use squall_tests::Lab;
 use squall_tests::runs::{Workdir, outcome, reasons};
 
 const UPDATE: &str = "{ctl: 'set image deployment web kubia=luksa/kubia:v2'}";
 const ROLLED_OUT: &str = "{await: {rolledOut: {deployment: web, image: 'luksa/kubia:v2'}}, within: 5m}";
 
-/// Runs steps on a Deployment of three pods, with Squall's recovery and with that of Kubernetes.
+/// Runs steps on a Deployment of three pods, in a simulation with Kubernetes' timing: with Squall's recovery, and by default.
 async fn simulate(steps: &str, seed: u64) -> [Value; 2] {
     let workdir = Workdir::new();
     let scenario = format!(
@@ -18,12 +19,11 @@ async fn simulate(steps: &str, seed: u64) -> [Value; 2] {
     );
     std::fs::write(workdir.path().join("a.yaml"), scenario).unwrap();
     let mut records = Vec::new();
-    for recovery in ["squall", "kubernetes"] {
-        let mut runs =
-            workdir.simulate(&format!("chaos run a.yaml --timing k8s --recovery {recovery} --seed {seed}")).await;
-        let record = runs.records.remove(0);
-        let is_named = record["differences"].to_string().contains("--recovery kubernetes");
-        assert_eq!(is_named, recovery == "squall", "{recovery}: {}", record["differences"]);
+    for flag in [" --recovery squall", ""] {
+        let record =
+            workdir.simulate(&format!("chaos run a.yaml --timing k8s --seed {seed}{flag}")).await.records.remove(0);
+        let differences = record["differences"].as_array().unwrap();
+        assert_eq!(differences.is_empty(), flag.is_empty(), "{flag}: {differences:?}");
         records.push(record);
     }
     records.try_into().unwrap()
@@ -39,16 +39,17 @@ async fn simulated_deposed_leader_breaks_an_invariant_as_the_effect_of_its_fault
     let steps = format!(
         "{{fault: {{pause: controller-leader}}, name: frozen}}, {{sleep: 25s}}, {{heal: frozen}}, {{sleep: 1s}}, {UPDATE}, {ROLLED_OUT}, {{sleep: 15s}}"
     );
-    // The two leaders race. Only with some seeds does the deposed one create every extra pod.
-    for seed in 1..=40 {
+    // The two leaders race, so either can create the extra pod.
+    let mut degraded = 0;
+    for seed in 1..=4 {
         let [fenced, unfenced] = simulate(&steps, seed).await;
         assert_eq!(outcome(&fenced), "pass", "seed {seed}: {}", reasons(&fenced));
-        if outcome(&unfenced) == "degraded" {
-            let reasons = reasons(&unfenced);
-            return assert!(reasons.contains("went on writing after the fault frozen"), "seed {seed}: {reasons}");
-        }
+        let is_excused =
+            outcome(&unfenced) == "degraded" && reasons(&unfenced).contains("went on writing after the fault frozen");
+        assert!(is_excused || outcome(&unfenced) == "pass", "seed {seed}: {}", reasons(&unfenced));
+        degraded += usize::from(is_excused);
     }
-    panic!("no seed has shown a violation by the deposed leader alone");
+    assert!(degraded > 0);
 }
 
 #[tokio::test]
@@ -59,7 +60,7 @@ async fn simulated_watches_back_off_after_the_apiservers_were_down() {
     let [at_once, late] = simulate(&steps, 1).await;
     assert_eq!([outcome(&at_once), outcome(&late)], ["pass"; 2], "{}\n{}", reasons(&at_once), reasons(&late));
     let delay = seconds(&late) - seconds(&at_once);
-    assert!((20.0..150.0).contains(&delay), "Kubernetes needs about a minute more, not {delay} s");
+    assert!((10.0..150.0).contains(&delay), "the two back-offs of client-go cannot take {delay} s");
 }
 
 #[tokio::test]
@@ -68,4 +69,42 @@ async fn simulated_write_is_not_repeated_after_a_lost_response() {
     let [repeated, failed] = simulate(steps, 1).await;
     assert_eq!(outcome(&repeated), "pass", "{}", reasons(&repeated));
     assert!(reasons(&failed).contains("it is not repeated"), "{}", reasons(&failed));
+}
+
+#[tokio::test]
+async fn write_waits_for_a_quorum_on_the_cluster_clock_and_counts_once() -> anyhow::Result<()> {
+    let lab = Lab::with_size(3, 1, 0).await?;
+    let ctl = lab.ctl()?;
+    ctl.succeed("fault kill apiserver-1 apiserver-2").await?;
+    // In real time, Kubernetes' limit would outlast this one, and the command would get no response.
+    let failed = ctl.run("create configmap lost --request-timeout=6s").await?;
+    assert!(failed.stderr.contains("no quorum") && failed.stderr.contains("it is not repeated"), "{failed:?}");
+    let metrics = squall_tests::Rest::for_member(&lab, 0)?.text("/metrics").await?;
+    assert!(metrics.contains("squall_proposals_total{outcome=\"Unconfirmed\"} 1\n"), "{metrics}");
+
+    // A program's own client still repeats its write until the quorum is back.
+    let (created, healed) =
+        tokio::join!(lab.create("{apiVersion: v1, kind: ConfigMap, metadata: {name: kept}}"), async {
+            ctl.run("create configmap lost --request-timeout=6s").await?;
+            ctl.succeed("fault heal --all").await
+        });
+    healed.and(created)
+}
+
+#[tokio::test]
+async fn simulated_outage_of_the_apiservers_loses_requests_with_some_seeds() {
+    // The book's app would hide most losses, because it serves until its grace period ends.
+    let steps = r#"{ctl: 'set image deployment web kubia=nginx:1.26'}, {ctl: 'expose deployment web --port=80'},
+        {ctl: 'patch deployment web -p "{spec: {template: {spec: {containers: [{name: kubia, lifecycle: {preStop: {sleep: {seconds: 5}}}}]}}}}"'},
+        {await: {rolledOut: {deployment: web}}}, {await: settled}, {load: {service: web, rate: 2}},
+        {fault: {kill: apiservers}, at: 'POST replicasets #1', for: 20s}, {ctl: 'set image deployment web kubia=nginx:1.27'},
+        {await: {rolledOut: {deployment: web, image: 'nginx:1.27'}}, within: 5m}, {sleep: 30s}"#;
+    for seed in 1..=8 {
+        let [at_once, late] = simulate(steps, seed).await;
+        assert_eq!(outcome(&at_once), "pass", "seed {seed}: {}", reasons(&at_once));
+        if reasons(&late).contains("exited while nodes still sent it requests") {
+            return;
+        }
+    }
+    panic!("no seed lost a request");
 }

@@ -14,7 +14,7 @@ use squall_client::{ResourceRef, WriteOptions, manifest};
 use squall_cluster::ProcessState;
 use squall_tests::{Ctl, Lab, Rest, holds, wait_for};
 
-const MEMBERS: [&str; 4] = ["apiserver-0", "controller-manager-0", "kubelet-0", "runtime-0"];
+const MEMBERS: [&str; 4] = ["apiserver-0", "controller-manager-0", "kubelet-0", "node-0"];
 const NAMES: [&str; 2] = ["a", "b"];
 
 /// Returns a command, and the time after which it is killed.

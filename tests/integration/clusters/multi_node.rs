@@ -82,7 +82,7 @@ async fn processes_flag_gives_each_node_its_own_processes() {
 #[tokio::test]
 async fn shared_flag_shares_one_process_and_idle_leader_extends_its_lease() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --apiservers 1 --nodes 2 --shared").await.unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1 --nodes 2 --shared --recovery squall").await.unwrap();
     let processes = ["apiserver-0", "controller-manager-0", "controller-manager-1", "crowd-0"];
     assert_eq!(running_members(&ctl).await.unwrap().keys().collect::<Vec<_>>(), processes);
 

@@ -1,6 +1,7 @@
-//! Tests the built-in admission plugins together with the controllers that they affect.
+//! Tests admission together with the controllers that it affects.
 
-use squall_tests::Lab;
+use serde_json::{Value, json};
+use squall_tests::{Lab, Rest};
 
 const STORAGE: &str = "
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, metadata: {name: disk}, provisioner: disk.example.com}
@@ -52,4 +53,87 @@ async fn claim_grows_if_its_class_allows_it_and_protects_its_attributes_class() 
     ctl.succeed("get volumeattributesclass fast").await.unwrap();
     ctl.succeed("delete pod/db pvc/data --wait=false").await.unwrap();
     ctl.wait_for_value("get volumeattributesclasses -o jsonpath={.items}", "[]").await.unwrap();
+}
+
+/// Returns a policy that denies writes to a subresource unless `expression` holds.
+fn denying_policy(resource: &str, expression: &str) -> String {
+    let name = resource.replace('/', "-");
+    format!(
+        r#"
+{{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy, metadata: {{name: {name}}}, spec: {{
+  matchConstraints: {{resourceRules: [{{apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: [{resource}]}}]}},
+  validations: [{{expression: "{expression}"}}]}}}}
+---
+{{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicyBinding, metadata: {{name: {name}}},
+ spec: {{policyName: {name}, validationActions: [Deny]}}}}
+"#
+    )
+}
+
+#[tokio::test]
+async fn policies_see_what_subresources_take() -> anyhow::Result<()> {
+    let lab = Lab::with_size(1, 1, 1).await?;
+    let (ctl, rest) = (lab.ctl()?, Rest::from_kubeconfig(&lab.cluster.kubeconfig())?);
+    ctl.succeed("create deployment web --image=nginx --replicas=0").await?;
+    ctl.succeed(r#"run web --image=nginx --overrides={"spec":{"schedulerName":"none"}}"#).await?;
+    for (resource, expression) in [
+        ("deployments/scale", "request.kind.kind == 'Scale' && oldObject.kind == 'Scale' && object.spec.replicas <= 2"),
+        ("pods/binding", "object.target.name == 'node-0'"),
+        ("pods/eviction", "request.kind.group == 'policy' && has(object.deleteOptions)"),
+        ("serviceaccounts/token", "object.spec.expirationSeconds != 7200"),
+    ] {
+        let created = ctl.run_with_input("create -f -", &denying_policy(resource, expression)).await?;
+        assert_eq!(created.code, 0, "{created:?}");
+    }
+    let (scale, pod) =
+        ("/apis/apps/v1/namespaces/default/deployments/web/scale", "/api/v1/namespaces/default/pods/web");
+    let token = "/api/v1/namespaces/default/serviceaccounts/default/token";
+    let named = |mut body: Value| {
+        body["metadata"] = json!({"name": "web"});
+        body
+    };
+    let replicas = |count| named(json!({"apiVersion": "autoscaling/v1", "kind": "Scale", "spec": {"replicas": count}}));
+    let (plain, merge, apply) = ("application/json", "application/merge-patch+json", "application/apply-patch+yaml");
+    for (method, path, content_type, [denied, allowed]) in [
+        ("PUT", scale.to_owned(), plain, [3, 1].map(replicas)),
+        ("PATCH", scale.to_owned(), merge, [3, 2].map(replicas)),
+        ("PATCH", format!("{scale}?fieldManager=me&force=true"), apply, [3, 1].map(replicas)),
+        ("POST", token.to_owned(), plain, [7200, 3600].map(|seconds| json!({"spec": {"expirationSeconds": seconds}}))),
+        (
+            "POST",
+            format!("{pod}/binding"),
+            plain,
+            ["node-1", "node-0"].map(|node| named(json!({"target": {"name": node}}))),
+        ),
+        (
+            "POST",
+            format!("{pod}/eviction"),
+            plain,
+            [json!({}), json!({"deleteOptions": {"gracePeriodSeconds": 1}})].map(named),
+        ),
+    ] {
+        let (code, status) = rest.send(method, &path, content_type, &denied).await?;
+        assert!(code == 422 && status.to_string().contains("ValidatingAdmissionPolicy"), "{method} {path}: {status}");
+        let (code, status) = rest.send(method, &path, content_type, &allowed).await?;
+        assert!(code < 300, "{method} {path}: {status}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn fields_behind_disabled_gates_are_dropped_and_a_large_object_is_refused() -> anyhow::Result<()> {
+    let lab = Lab::with_size(1, 1, 0).await?;
+    let ctl = lab.ctl()?;
+    let set = "{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {selector: {matchLabels: {a: b}},
+        updateStrategy: {rollingUpdate: {maxUnavailable: 2}}, template: {metadata: {labels: {a: b}},
+        spec: {containers: [{name: db, image: nginx, lifecycle: {stopSignal: SIGUSR1}}]}}}}";
+    let stored = ctl.run_with_input("create -f - -o yaml", set).await?.stdout;
+    assert!(
+        stored.contains("partition") && !stored.contains("maxUnavailable") && !stored.contains("lifecycle"),
+        "{stored}"
+    );
+    let large = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "a"}, "data": {"a": "x".repeat(4_000_000)}});
+    let refused = ctl.run_with_input("create -f -", &large.to_string()).await?;
+    assert!(refused.stderr.contains("RequestEntityTooLarge"), "{refused:?}");
+    Ok(())
 }

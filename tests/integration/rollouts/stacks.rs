@@ -39,7 +39,7 @@ const SERVICES: [(&str, &str, u16, [&str; 2]); 3] = [
     ("shop", "shop", 80, ["v1", "v2"]),
     ("queue", "kafka", 9092, ["7.8.0", "7.9.0"]),
     // Redis does not report its version.
-    ("cache", "redis-read", 6379, ["", ""]),
+    ("cache", "redis-read", 6379, ["unknown"; 2]),
 ];
 
 /// Waits until every workload is fully rolled out.

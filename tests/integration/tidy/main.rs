@@ -311,7 +311,7 @@ fn each_controller_is_started_and_described() {
     let dirs = fs::read_dir(root().join("controller-manager/src/controllers")).unwrap().flatten();
     for dir in dirs.filter(|entry| entry.path().is_dir()) {
         let name = dir.file_name().to_string_lossy().into_owned();
-        assert!(list.contains(&format!("start({name}::")), "{name} is not started");
+        assert!(list.contains(&format!("({name}::")), "{name} is not started");
         assert!(
             docs.contains(&format!("{name}`")),
             "docs/reference/compatibility/controllers.md does not describe {name}"

@@ -181,7 +181,7 @@ impl Draft<'_> {
 
     /// Records that something which only Argo can run was skipped.
     pub fn assume_success(&mut self, what: &str) {
-        self.record("AssumedSuccessful", format!("Squall does not run {what}, and counts it as successful"));
+        self.warn("AssumedSuccessful", format!("Squall does not run {what}, and counts it as successful"));
     }
 
     /// Returns the writes. Traffic moves before pods are removed, and the status is written last.

@@ -1,5 +1,6 @@
 //! Exhaustive test of scaling during a rollout. After any number of steps, the user changes the replica count and
-//! optionally the strategy. Each rollout must finish without exceeding the allowed number of replicas.
+//! optionally the strategy. Each rollout must finish, unless it hangs in Kubernetes too, without exceeding the allowed number
+//! of replicas.
 
 use squall_api::revision::DESIRED;
 
@@ -28,9 +29,13 @@ fn count_steps(replicas: i32, surge: &str, unavailable: &str) -> usize {
     count
 }
 
-/// Rolls out v2, applies `change` part way through, and runs until nothing changes. Returns the simulation, and the
-/// highest total number of replicas that the strategy allowed at any time.
-fn run(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Simulation, i32) {
+fn sizes(sim: &Simulation) -> Vec<i32> {
+    sim.sets.iter().map(|set| set.spec.replicas.unwrap()).collect()
+}
+
+/// Rolls out v2, applies `change` part way through, and runs until nothing changes. Returns the simulation, the highest
+/// total number of replicas that the strategy allowed at any time, and the sizes at the time of the change.
+fn run(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Simulation, i32, Vec<i32>) {
     let mut sim = Simulation::new(replicas, surge, unavailable);
     sim.settle(|_| true);
     sim.trace.clear();
@@ -40,7 +45,7 @@ fn run(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Simul
             sim.make_one_available(|_| true);
         }
     }
-    let before = Limits::of(&sim.deployment).max_total();
+    let (before, at_change) = (Limits::of(&sim.deployment).max_total(), sizes(&sim));
     sim.deployment.spec.replicas = Some(change.replicas);
     if change.recreate {
         sim.deployment.spec.strategy.r#type = "Recreate".to_owned();
@@ -49,13 +54,14 @@ fn run(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Simul
     sim.deployment.metadata.generation += 1;
     sim.settle(|_| true);
     let after = Limits::of(&sim.deployment).max_total();
-    (sim, before.max(after))
+    (sim, before.max(after), at_change)
 }
 
-/// Kubernetes issue 102551: a rollout hung if the old ReplicaSet already had the new replica count. Issue 125568: a
-/// rollout also hung if its strategy changed to `Recreate` at the same time.
+/// Kubernetes issue 102551: a rollout hangs if its only active ReplicaSet already has the new replica count. Issue 125568: it
+/// also hangs if it has two, and its strategy changes to `Recreate` at the same time.
 #[test]
-fn rollout_scaled_midway_completes() {
+fn rollout_scaled_midway_completes_unless_it_hangs_in_kubernetes() {
+    let mut hangs = [0, 0];
     for (replicas, new_replicas) in
         (1..=4).flat_map(|replicas| (0..=5).map(move |new_replicas| (replicas, new_replicas)))
     {
@@ -63,10 +69,15 @@ fn rollout_scaled_midway_completes() {
             let all_steps = 0..=count_steps(replicas, surge, unavailable);
             for (after, recreate) in all_steps.flat_map(|after| [(after, false), (after, true)]) {
                 let change = Scaling { after, replicas: new_replicas, recreate };
-                let (sim, max_total) = run(replicas, surge, unavailable, change);
+                let (sim, max_total, at_change) = run(replicas, surge, unavailable, change);
                 let context = format!("{replicas} {surge} {unavailable} {change:?}: {:?}", sim.trace);
-                let sizes: Vec<i32> = sim.sets.iter().map(|set| set.spec.replicas.unwrap()).collect();
-                assert_eq!(sizes, [0, new_replicas], "{context}");
+                let active: Vec<i32> = at_change.iter().copied().filter(|size| *size > 0).collect();
+                if new_replicas != replicas && (active == [new_replicas] || recreate && active.len() == 2) {
+                    assert_eq!(sizes(&sim), at_change, "{context}");
+                    hangs[active.len() - 1] += 1;
+                    continue;
+                }
+                assert_eq!(sizes(&sim), [0, new_replicas], "{context}");
                 let annotated = &sim.sets[1].metadata.annotations[DESIRED];
                 assert!(
                     new_replicas == 0 || *annotated == new_replicas.to_string(),
@@ -77,4 +88,5 @@ fn rollout_scaled_midway_completes() {
             }
         }
     }
+    assert!(!hangs.contains(&0), "{hangs:?}");
 }

@@ -92,11 +92,10 @@ impl Reconciliation<'_> {
         {
             return Plan::of(vec![Action::Update(Box::new(synced.into()))]);
         }
-        let recreates = deployment.spec.strategy.r#type == "Recreate";
-        if deployment.spec.paused || self.is_scaling_event() && !(recreates && self.active().len() > 1) {
+        if deployment.spec.paused || self.is_scaling_event() {
             return self.scale_only();
         }
-        if recreates { self.recreate() } else { self.roll() }
+        if deployment.spec.strategy.r#type == "Recreate" { self.recreate() } else { self.roll() }
     }
 
     fn describe_scaling(&self, actions: &[Action]) -> Option<Scaling> {
@@ -137,12 +136,8 @@ impl Reconciliation<'_> {
 
     /// Returns whether `spec.replicas` has changed since an active ReplicaSet was last resized.
     fn is_scaling_event(&self) -> bool {
-        self.owned.iter().any(|set| size(set) > 0 && self.has_other_desired(set))
-    }
-
-    /// Returns whether a ReplicaSet was last resized for another value of `spec.replicas`.
-    fn has_other_desired(&self, set: &ReplicaSet) -> bool {
-        annotated_desired(set).is_some_and(|desired| desired != self.limits.desired)
+        let mut active = self.owned.iter().filter(|set| size(set) > 0);
+        active.any(|set| annotated_desired(set).is_some_and(|desired| desired != self.limits.desired))
     }
 
     fn roll(&self) -> Plan {
@@ -303,11 +298,8 @@ impl Reconciliation<'_> {
                     self.resize(&mut sets[index], self.limits.desired, &mut actions);
                 }
             }
-            // If the size is already right, Kubernetes keeps the stale annotation. It then sees a scaling event forever,
-            // and the rollout hangs (Kubernetes issue 102551).
-            &[only] if self.has_other_desired(&sets[only]) => {
-                self.resize_and_annotate(&mut sets[only], self.limits.desired, &mut actions);
-            }
+            // If the size is already right, the stale annotation stays. The scaling event then never ends, and the rollout
+            // hangs, as in Kubernetes (issue 102551).
             &[only] => {
                 self.resize(&mut sets[only], self.limits.desired, &mut actions);
             }
@@ -319,6 +311,7 @@ impl Reconciliation<'_> {
             _ if self.deployment.spec.strategy.r#type == "RollingUpdate" => {
                 self.scale_proportionally(&mut sets, &mut active, &mut actions);
             }
+            // `Recreate` scales neither of two active ReplicaSets, and hangs too (issue 125568).
             _ => {}
         }
         if self.deployment.spec.paused {

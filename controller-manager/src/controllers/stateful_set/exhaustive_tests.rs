@@ -37,7 +37,6 @@ fn for_each_state(ordinal: i32, end: i32, states: &[(State, bool)], pods: &mut V
 struct Case {
     desired: DesiredState,
     partition: i32,
-    max_unavailable: Option<i32>,
 }
 
 fn is_available(pod: &PodState) -> bool {
@@ -94,7 +93,7 @@ impl Case {
                 let is_later = |pod: &PodState| pod.ordinal > ordinal && desired.includes(pod.ordinal);
                 let is_last = pods.iter().all(|pod| pod.is_updated || !is_later(pod));
                 let has_surplus = pods.iter().any(|pod| !desired.includes(pod.ordinal));
-                let is_due = ordinal >= self.partition && (self.max_unavailable.is_some() || is_last);
+                let is_due = ordinal >= self.partition && is_last;
                 is_due && is_complete && (is_parallel || !has_surplus)
             }
             _ => is_parallel || are_available(pods, 0..ordinal),
@@ -125,14 +124,11 @@ impl Case {
         }
         let desired = usize::try_from(self.desired.replicas).unwrap();
         let before = self.available(pods);
-        let needed = match self.max_unavailable {
-            Some(number) => desired.saturating_sub(usize::try_from(number).unwrap()),
-            // As in Kubernetes, an update without `maxUnavailable` checks only the pods with higher ordinals. It can
-            // therefore take down one more pod while a lower pod is unavailable.
-            None => desired.min(before).saturating_sub(1),
-        };
+        // As in Kubernetes, an update checks only the pods with higher ordinals. It can therefore take down one more pod while
+        // a lower pod is unavailable.
+        let needed = desired.min(before).saturating_sub(1);
         assert!(self.available(&now) >= needed.min(before), "too few available pods: {}", context());
-        assert!(steps.len() <= 1 || self.desired.is_parallel || self.max_unavailable.is_some(), "{}", context());
+        assert!(steps.len() <= 1 || self.desired.is_parallel, "{}", context());
         let is_done = (0..6).all(|ordinal| self.remaining_work(pods, ordinal) == 0);
         let waits = pods.iter().any(|pod| !is_available(pod));
         assert!(!steps.is_empty() || is_done || waits, "the StatefulSet is stuck: {}", context());
@@ -145,18 +141,16 @@ fn changes(desired: &DesiredState, pods: &[PodState]) -> Vec<Step> {
     steps.filter(|step| matches!(step, Step::Create(_) | Step::Delete(_))).collect()
 }
 
-/// Checks all states for each size, partition, policy and limit. Returns the number of states.
+/// Checks all states for each size, partition and policy. Returns the number of states.
 fn check_all(end: i32, states: &[(State, bool)]) -> usize {
     let mut count = 0;
     for replicas in 0..=end {
         for partition in 0..=replicas {
-            for (is_parallel, max_unavailable) in
-                [(false, None), (true, None), (false, Some(2)), (true, Some(1)), (true, Some(3))]
-            {
-                let update = UpdateStrategy::Rolling { partition, max_unavailable };
+            for is_parallel in [false, true] {
+                let update = UpdateStrategy::Rolling { partition };
                 let desired =
                     DesiredState { start: 0, replicas, old_revision_replicas: partition, is_parallel, update };
-                let case = Case { desired, partition, max_unavailable };
+                let case = Case { desired, partition };
                 for_each_state(0, end, states, &mut Vec::new(), &mut |pods| {
                     count += 1;
                     case.check(pods);
@@ -170,13 +164,13 @@ fn check_all(end: i32, states: &[(State, bool)]) -> usize {
 #[test]
 fn all_small_sets_keep_order_and_make_progress() {
     let count = check_all(6, HEALTHY);
-    assert!(count > 2_000_000, "only {count} states were checked");
+    assert!(count > 800_000, "only {count} states were checked");
 }
 
 #[test]
 fn terminal_and_terminating_pods_keep_order() {
     let count = check_all(4, ALL);
-    assert!(count > 1_000_000, "only {count} states were checked");
+    assert!(count > 400_000, "only {count} states were checked");
 }
 
 #[test]
@@ -211,8 +205,8 @@ fn next(desired: &DesiredState, pods: &str) -> Vec<Step> {
     changes(desired, &pods)
 }
 
-fn rolling(replicas: i32, is_parallel: bool, max_unavailable: Option<i32>) -> DesiredState {
-    let update = UpdateStrategy::Rolling { partition: 0, max_unavailable };
+fn rolling(replicas: i32, is_parallel: bool) -> DesiredState {
+    let update = UpdateStrategy::Rolling { partition: 0 };
     DesiredState { start: 0, replicas, old_revision_replicas: 0, is_parallel, update }
 }
 
@@ -220,28 +214,18 @@ fn rolling(replicas: i32, is_parallel: bool, max_unavailable: Option<i32>) -> De
 /// pod.
 #[test]
 fn broken_update_blocks_unless_parallel() {
-    assert_eq!(next(&rolling(3, false, None), "OOO"), [Step::Delete(2)]);
-    assert_eq!(next(&rolling(3, false, None), "OOo"), NO_STEPS);
-    assert_eq!(next(&rolling(3, true, None), "OOo"), [Step::Delete(2)]);
-}
-
-/// Kubernetes issue 137409: with `Parallel` and `maxUnavailable`, pods that were never available were not replaced.
-#[test]
-fn broken_old_pods_are_replaced_despite_max_unavailable() {
-    assert_eq!(next(&rolling(2, true, Some(1)), "oo"), [Step::Delete(1), Step::Delete(0)]);
-    assert_eq!(next(&rolling(3, true, Some(1)), "oOO"), [Step::Delete(0)]);
-    assert_eq!(next(&rolling(3, true, Some(2)), "oOO"), [Step::Delete(0), Step::Delete(2)]);
-    assert_eq!(next(&rolling(3, true, Some(1)), "OOn"), NO_STEPS);
-    assert_eq!(next(&rolling(3, false, Some(2)), "OOO"), [Step::Delete(2), Step::Delete(1)]);
+    assert_eq!(next(&rolling(3, false), "OOO"), [Step::Delete(2)]);
+    assert_eq!(next(&rolling(3, false), "OOo"), NO_STEPS);
+    assert_eq!(next(&rolling(3, true), "OOo"), [Step::Delete(2)]);
 }
 
 /// Kubernetes issues 123918 and 57865: a StatefulSet did not scale down if its last pod was broken, or if that pod was
 /// ready but not yet available.
 #[test]
 fn scale_down_deletes_last_pod_even_if_unavailable() {
-    assert_eq!(next(&rolling(1, false, None), "NNn"), [Step::Delete(2)]);
-    assert_eq!(next(&rolling(0, false, None), "n"), [Step::Delete(0)]);
-    assert_eq!(next(&rolling(1, false, None), "nNN"), NO_STEPS, "a desired pod is broken");
-    assert_eq!(next(&rolling(1, false, None), "Nnn"), NO_STEPS, "two surplus pods are broken");
-    assert_eq!(next(&rolling(1, true, None), "Nnn"), [Step::Delete(2), Step::Delete(1)]);
+    assert_eq!(next(&rolling(1, false), "NNn"), [Step::Delete(2)]);
+    assert_eq!(next(&rolling(0, false), "n"), [Step::Delete(0)]);
+    assert_eq!(next(&rolling(1, false), "nNN"), NO_STEPS, "a desired pod is broken");
+    assert_eq!(next(&rolling(1, false), "Nnn"), NO_STEPS, "two surplus pods are broken");
+    assert_eq!(next(&rolling(1, true), "Nnn"), [Step::Delete(2), Step::Delete(1)]);
 }

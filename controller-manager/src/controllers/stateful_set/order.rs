@@ -9,8 +9,6 @@
 //! issue 67250). With `Parallel`, only updates wait for other pods.
 
 use squall_api::apps::v1::StatefulSet;
-use squall_api::intstr::IntOrString;
-use squall_api::limits::Limits;
 
 /// Maximum number of pods to create at once, as in Kubernetes.
 const MAX_BATCH_SIZE: usize = 500;
@@ -70,13 +68,10 @@ pub struct DesiredState {
 pub enum UpdateStrategy {
     /// A pod is updated only when a user deletes it.
     OnDelete,
-    /// Pods are replaced from the highest ordinal down. The first `partition` pods are never replaced.
-    Rolling {
-        partition: i32,
-        /// How many pods may be unavailable. If `None`, one pod is replaced at a time, and only the pods with higher
-        /// ordinals must be available.
-        max_unavailable: Option<i32>,
-    },
+    /// Pods are replaced one at a time, from the highest ordinal down. The first `partition` pods are never replaced.
+    Rolling { partition: i32 },
+    /// All outdated pods are replaced together. Only the mutant `no-limit` does that.
+    AtOnce,
 }
 
 /// A step for the pod with this ordinal.
@@ -101,15 +96,12 @@ impl DesiredState {
         let replicas = spec.replicas.unwrap_or(1);
         let rolling = spec.update_strategy.rolling_update.as_ref();
         let partition = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
-        let resolve =
-            |amount: &IntOrString| Limits::resolve(replicas, &IntOrString::int(0), amount).max_unavailable.max(1);
-        let max_unavailable = rolling.and_then(|rolling| rolling.max_unavailable.as_ref()).map(resolve);
         let (old_revision_replicas, update) = match spec.update_strategy.r#type.as_str() {
             "OnDelete" => (0, UpdateStrategy::OnDelete),
             // As in Kubernetes, without `rollingUpdate` settings, a pod that is lost during an update is recreated at
             // its old revision.
-            _ if rolling.is_none() => (old_revision_replicas, UpdateStrategy::Rolling { partition, max_unavailable }),
-            _ => (partition, UpdateStrategy::Rolling { partition, max_unavailable }),
+            _ if rolling.is_none() => (old_revision_replicas, UpdateStrategy::Rolling { partition }),
+            _ => (partition, UpdateStrategy::Rolling { partition }),
         };
         Self {
             start: spec.ordinals.as_ref().map_or(0, |ordinals| ordinals.start),
@@ -190,24 +182,24 @@ impl DesiredState {
 
     /// Deletes outdated pods so that they are recreated.
     fn update(&self, desired_pods: &[PodState]) -> Vec<Step> {
-        let UpdateStrategy::Rolling { partition, max_unavailable } = self.update else { return Vec::new() };
-        let first = self.start.saturating_add(partition);
-        let Some(max_unavailable) = max_unavailable else {
-            let last = self.start.saturating_add(self.replicas).saturating_sub(1);
-            let mut slots = (first..=last).rev().zip(desired_pods.iter().rev());
-            // Find the highest ordinal that is not finished updating. If its pod is missing or unavailable, wait for
-            // that pod instead of deleting another.
-            let next = slots.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
-            let outdated = next.filter(|(ordinal, pod)| pod.ordinal == *ordinal && pod.is_outdated());
-            return outdated.map(|(ordinal, _)| Step::Delete(ordinal)).into_iter().collect();
+        let partition = match self.update {
+            UpdateStrategy::OnDelete => return Vec::new(),
+            UpdateStrategy::Rolling { partition } => partition,
+            UpdateStrategy::AtOnce => {
+                return desired_pods
+                    .iter()
+                    .filter(|pod| pod.is_outdated())
+                    .map(|pod| Step::Delete(pod.ordinal))
+                    .collect();
+            }
         };
-        let outdated = desired_pods.iter().rev().filter(|pod| pod.ordinal >= first && pod.is_outdated());
-        // Unavailable pods can be replaced without reducing availability. In Kubernetes issue 137409, they used up
-        // `maxUnavailable` and blocked the update.
-        let (available, broken): (Vec<&PodState>, Vec<&PodState>) = outdated.partition(|pod| pod.is_available());
-        let count = i32::try_from(desired_pods.iter().filter(|pod| pod.is_available()).count()).unwrap_or(i32::MAX);
-        let headroom = max_unavailable.saturating_sub(self.replicas.saturating_sub(count));
-        let replaced = available.into_iter().take(usize::try_from(headroom).unwrap_or(0));
-        broken.into_iter().chain(replaced).map(|pod| Step::Delete(pod.ordinal)).collect()
+        let first = self.start.saturating_add(partition);
+        let last = self.start.saturating_add(self.replicas).saturating_sub(1);
+        let mut slots = (first..=last).rev().zip(desired_pods.iter().rev());
+        // Find the highest ordinal that is not finished updating. If its pod is missing or unavailable, wait for that pod
+        // instead of deleting another.
+        let next = slots.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
+        let outdated = next.filter(|(ordinal, pod)| pod.ordinal == *ordinal && pod.is_outdated());
+        outdated.map(|(ordinal, _)| Step::Delete(ordinal)).into_iter().collect()
     }
 }

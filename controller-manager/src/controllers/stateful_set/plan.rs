@@ -107,7 +107,7 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
         desired.is_parallel = true;
     }
     if Mutant::NoLimit.is_on() {
-        desired.update = UpdateStrategy::Rolling { partition: 0, max_unavailable: Some(desired.replicas) };
+        desired.update = UpdateStrategy::AtOnce;
     }
     let pod_states: Vec<PodState> = replicas.iter().map(|replica| replica.pod_state(newest_name)).collect();
     let current_template = Some(current).filter(|_| current_name != newest_name).and_then(template_of);

@@ -9,6 +9,8 @@ use crate::field::Errors;
 
 /// The reason in the cause of [`Error::no_quorum`].
 const NO_QUORUM: &str = "NoQuorum";
+/// The cause of the error for a write that was not repeated.
+const NOT_REPEATED: &str = "NotRepeated";
 
 impl Error {
     /// The request is malformed.
@@ -179,15 +181,38 @@ impl Error {
     pub fn no_quorum() -> Self {
         let message = "the apiserver has no quorum, because it cannot reach a majority of the apiservers; \
             start or reconnect them (in a local cluster: \"squall fault heal --all\")";
-        let cause = StatusCause { reason: NO_QUORUM.to_owned(), ..StatusCause::default() };
-        let details = StatusDetails { causes: vec![cause], ..StatusDetails::default() };
-        Self::new(Reason::ServiceUnavailable, message.to_owned(), Some(details))
+        Self::with_cause(Reason::ServiceUnavailable, message.to_owned(), NO_QUORUM)
     }
 
     /// Returns whether this is the error of [`Self::no_quorum`].
     #[must_use]
     pub fn is_no_quorum(&self) -> bool {
-        self.status.details.iter().flat_map(|details| &details.causes).any(|cause| cause.reason == NO_QUORUM)
+        self.has_cause(NO_QUORUM)
+    }
+
+    /// An attempt to write has ended with `failure`, and the cluster recovers as Kubernetes does.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn not_repeated(failure: &str) -> Self {
+        let message =
+            format!("{failure}; the write may or may not have been applied, and as in Kubernetes, it is not repeated");
+        Self::with_cause(Reason::Timeout, message, NOT_REPEATED)
+    }
+
+    /// Returns whether this is the error of [`Self::not_repeated`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_not_repeated(&self) -> bool {
+        self.has_cause(NOT_REPEATED)
+    }
+
+    fn with_cause(reason: Reason, message: String, cause: &str) -> Self {
+        let cause = StatusCause { reason: cause.to_owned(), ..StatusCause::default() };
+        Self::new(reason, message, Some(StatusDetails { causes: vec![cause], ..StatusDetails::default() }))
+    }
+
+    fn has_cause(&self, reason: &str) -> bool {
+        self.status.details.iter().flat_map(|details| &details.causes).any(|cause| cause.reason == reason)
     }
 
     /// More requests than the server handles at once.

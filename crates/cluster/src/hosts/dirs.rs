@@ -192,7 +192,7 @@ fn host_spec(layout: &Layout, host: &Host) -> anyhow::Result<HostSpec> {
             gateway: None,
             proxy: ServiceProxyFlags::of(kubelet.clone()),
             containers: ContainerFlags::default(),
-            faults: FaultFlags::default(),
+            faults: FaultFlags::of(layout.recovery, layout.timing),
         };
         add(Role::Runtime, *index, "kubelet-sim", ArgList::default().arg("runtime").and(runtime.to_args()));
         add(Role::Kubelet, *index, "kubelet-sim", ArgList::default().arg("agent").and(kubelet.to_args()));
@@ -219,7 +219,7 @@ fn apiserver(layout: &Layout, host: &Host, index: usize) -> anyhow::Result<Apise
         join: !host.founds,
         link_port: None,
         gateway: None,
-        faults: FaultFlags::default(),
+        faults: FaultFlags::of(layout.recovery, layout.timing),
         service_cidr: layout.network.services().parse().map_err(anyhow::Error::msg)?,
         heartbeat_ms: None,
         election_ms: None,
@@ -244,7 +244,7 @@ fn controller_manager(layout: &Layout, index: usize) -> ControllerManagerFlags {
         leader_elect_resource_name: LEASE.to_owned(),
         leader_elect_slowdown: 1,
         link_port: None,
-        faults: FaultFlags::default(),
+        faults: FaultFlags::of(layout.recovery, layout.timing),
         tls: tls(member),
     }
 }
@@ -260,7 +260,7 @@ fn kubelet(layout: &Layout, index: usize) -> anyhow::Result<KubeletFlags> {
         apiserver: urls(layout),
         timing: layout.timing,
         link_port: None,
-        faults: FaultFlags::default(),
+        faults: FaultFlags::of(layout.recovery, layout.timing),
         tls: tls(MemberName { role: Role::Kubelet, index }),
     })
 }

@@ -8,7 +8,7 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 use serde::{Deserialize, Serialize};
-use squall_server::flags::TimingProfile;
+use squall_server::flags::{Recovery, TimingProfile};
 
 use super::Step;
 use super::network::{MAX_NODES, Network};
@@ -24,6 +24,9 @@ pub struct HostsFile {
     /// The timing profile.
     #[serde(default = "default_timing")]
     pub timing: TimingProfile,
+    /// How the members recover from faults. Without it, a cluster keeps its mode.
+    #[serde(default)]
+    pub recovery: Option<Recovery>,
     /// As in kubeadm: the address of a load balancer in front of the API servers, or a DNS name that resolves to all of
     /// them.
     #[serde(default)]
@@ -73,6 +76,8 @@ fn one() -> usize {
 pub struct Layout {
     pub network: Network,
     pub timing: TimingProfile,
+    #[serde(default = "Recovery::of_unmarked_cluster")]
+    pub recovery: Recovery,
     #[serde(default)]
     pub control_plane_endpoint: Option<String>,
     pub hosts: Vec<Host>,
@@ -104,6 +109,7 @@ impl Layout {
         let mut next = before.cloned().unwrap_or_else(|| Self {
             network: file.network,
             timing: file.timing,
+            recovery: Recovery::default(),
             control_plane_endpoint: None,
             hosts: Vec::new(),
             leaving: Vec::new(),
@@ -113,6 +119,7 @@ impl Layout {
         });
         ensure!(next.network == file.network, "the network of a cluster cannot change: it has {}", next.network);
         next.timing = file.timing;
+        next.recovery = file.recovery.unwrap_or(next.recovery);
         next.control_plane_endpoint.clone_from(&file.control_plane_endpoint);
         let known = std::mem::take(&mut next.hosts);
         for entry in &file.hosts {
@@ -252,9 +259,23 @@ mod tests {
         HostsFile {
             network: Network::default(),
             timing: TimingProfile::K8s,
+            recovery: None,
             control_plane_endpoint: None,
             hosts: names.iter().map(entry).collect(),
         }
+    }
+
+    #[test]
+    fn stored_layout_keeps_its_recovery() {
+        let file = file(&["a"]);
+        let new = Layout::next(None, &file).unwrap();
+        assert_eq!(new.recovery, Recovery::Kubernetes);
+        let mut stored = serde_json::to_value(new).unwrap();
+        stored.as_object_mut().unwrap().remove("recovery");
+        let stored: Layout = serde_json::from_value(stored).unwrap();
+        assert_eq!(Layout::next(Some(&stored), &file).unwrap().recovery, Recovery::Squall);
+        let changed = HostsFile { recovery: Some(Recovery::Kubernetes), ..file };
+        assert_eq!(Layout::next(Some(&stored), &changed).unwrap().recovery, Recovery::Kubernetes);
     }
 
     fn steps(after: &Layout, before: Option<&Layout>) -> Vec<String> {

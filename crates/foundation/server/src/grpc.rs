@@ -32,7 +32,8 @@ pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
 /// The request header of a retry, with the milliseconds since the first attempt. It lets an apiserver tell a write that it
 /// has never seen from one that it may have forgotten.
 pub const REQUEST_AGE: &str = "squall-request-age-ms";
-/// The request header of a retry after an error. A client of Kubernetes would have reported that error instead.
+/// The request header with which Squall's own programs mark a retry after an error. A client of Kubernetes would have
+/// reported that error instead.
 pub const AFTER_ERROR: &str = "squall-after-error";
 
 /// The request header with which a status request asks the apiserver to leave out its recent checksums.

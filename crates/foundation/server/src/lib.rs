@@ -4,6 +4,7 @@
 // This crate does arithmetic on untrusted numbers. Tests are exempt from the lint.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
+pub mod announcement;
 pub mod batch;
 pub mod direct;
 pub mod faults;

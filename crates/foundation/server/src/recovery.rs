@@ -1,7 +1,7 @@
-//! Whether this process recovers from faults as Kubernetes' components do (`--recovery kubernetes`).
+//! Whether this process recovers from faults as Kubernetes' components do, which is the default of a cluster.
 //!
-//! By default, Squall is sturdier: it fences a deposed leader, repeats a write whose response was lost, fails a request at
-//! once without a quorum, and reconnects at once. Each of these mechanisms asks this module whether it is replaced.
+//! `--recovery squall` is sturdier: it fences a deposed leader, repeats a write whose response was lost, fails a request at
+//! once without a quorum, and reconnects at once. Each of these mechanisms asks this module whether it applies.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -25,6 +25,12 @@ pub fn follows_kubernetes() -> bool {
     TIMING.get().is_some()
 }
 
+/// Returns the clock of Kubernetes' recovery, if this process follows it.
+#[must_use]
+pub fn timing() -> Option<Timing> {
+    TIMING.get().copied().map(Timing::of)
+}
+
 /// Records whether this process waits to become the leader. kube-controller-manager starts its watches only when it is
 /// elected, so those of a standby must not back off.
 pub fn set_standby(is_standby: bool) {
@@ -34,5 +40,5 @@ pub fn set_standby(is_standby: bool) {
 /// Returns the clock on which the watches of this process back off as those of client-go do, or `None` if they do not.
 #[must_use]
 pub fn watch_timing() -> Option<Timing> {
-    TIMING.get().filter(|_| !IS_STANDBY.load(Ordering::Relaxed)).copied().map(Timing::of)
+    timing().filter(|_| !IS_STANDBY.load(Ordering::Relaxed))
 }

@@ -74,6 +74,18 @@ impl Block {
         self.network.contains(address) && !self.except.iter().any(|hole| hole.contains(address))
     }
 
+    /// Returns an IPv4 address of the block: its first, or the first after a hole.
+    pub(crate) fn example(&self) -> Option<IpAddr> {
+        let bounds = |range: &Cidr| {
+            let IpAddr::V4(address) = range.address else { return None };
+            let hosts = u32::MAX.checked_shr(range.length).unwrap_or(0);
+            Some((address.to_bits() & !hosts, address.to_bits() | hosts))
+        };
+        let after_holes = self.except.iter().filter_map(|hole| bounds(hole)?.1.checked_add(1));
+        let candidates = [bounds(&self.network)?.0].into_iter().chain(after_holes);
+        candidates.map(|bits| Ipv4Addr::from_bits(bits).into()).find(|address| self.contains(*address))
+    }
+
     /// Returns the block that consists of one address.
     pub(crate) const fn host(address: IpAddr) -> Self {
         Self { network: Cidr::host(address), except: Vec::new() }

@@ -4,6 +4,8 @@
 //!
 //! - [`blocks_ingress`] and [`blocks_egress`] judge one connection by labels, and name the policies that block it.
 //! - [`compile()`] turns the policies and all pods into [`Rules`] by address, which a [`Filter`] applies.
+//!
+//! A [`User`] stands for the clients that the policies of a pod allow.
 
 mod addresses;
 mod compile;
@@ -13,6 +15,8 @@ mod pod;
 mod policy;
 #[cfg(test)]
 mod tests;
+mod users;
+mod watched;
 
 pub use addresses::{Block, Cidr};
 pub use compile::{Cluster, compile};
@@ -21,3 +25,5 @@ pub use filter::{AddressRule, Filter, IsolatedPods, PortRange, Rules};
 pub use pod::PodView;
 pub use policy::{Direction, Policy};
 pub use squall_api::labels::Labels;
+pub use users::{Member, User};
+pub use watched::WatchedPolicy;

@@ -1,7 +1,7 @@
 //! Load clients for a Service. They repeat the request of a [`Plan`], and count all results.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use squall_platform::task::JoinSet;
 use squall_platform::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::load::{Client, Connections, Destination, Plan, RequestError, RequestSpec};
+use crate::load::{Client, Connections, Destination, Plan, Pods, RequestError, RequestSpec};
 
 /// The default delay between a response and the client's next request.
 pub const DEFAULT_PAUSE: Duration = Duration::from_millis(5);
@@ -21,11 +21,14 @@ pub const DEFAULT_PAUSE: Duration = Duration::from_millis(5);
 const FAILURE_PAUSE: Duration = Duration::from_millis(100);
 /// The maximum number of failures whose errors are stored. Further failures are only counted.
 const MAX_STORED_FAILURES: usize = 20;
+/// The version of a pod that is not known.
+const UNKNOWN: &str = "unknown";
 
 /// The results of the requests.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
-    /// The number of successful requests, by the version in the response (see [`version_of`]).
+    /// The number of successful requests, by the version of the pod that served them. Without [`Pods`], that is the
+    /// version that the response names.
     pub by_version: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
@@ -41,27 +44,12 @@ impl Tally {
     pub fn succeeded(&self) -> usize {
         self.by_version.values().sum()
     }
-
-    fn count(&mut self, response: &Result<String, RequestError>, duration: Duration) {
-        match response {
-            Ok(body) => {
-                *self.by_version.entry(version_of(body).to_owned()).or_default() += 1;
-                self.slowest = self.slowest.max(duration);
-            }
-            Err(error) => {
-                self.failed += 1;
-                if self.failures.len() < MAX_STORED_FAILURES {
-                    self.failures.push(error.to_string());
-                }
-            }
-        }
-    }
 }
 
-/// Returns the version in a response body. It is the third word, as in `This is v1 running in pod kubia-x`.
+/// Returns the version that the page of a simulated app names, as in `This is v1 running in pod kubia-x`.
 #[must_use]
-pub fn version_of(response: &str) -> &str {
-    response.split(' ').nth(2).unwrap_or_default()
+pub fn version_of(page: &str) -> &str {
+    page.strip_prefix("This is ").and_then(|rest| rest.split_whitespace().next()).unwrap_or(UNKNOWN)
 }
 
 /// One request and its result.
@@ -71,7 +59,9 @@ pub struct Request {
     pub at: Instant,
     /// The time until the response or the error.
     pub duration: Duration,
-    /// The response body or the error.
+    /// The pod that got the request.
+    pub pod: Option<IpAddr>,
+    /// The version that responded, or the error.
     pub response: Result<String, RequestError>,
 }
 
@@ -85,9 +75,11 @@ pub struct Traffic {
     abandons_requests: bool,
 }
 
-#[derive(Default)]
 struct RequestLog {
     tally: Tally,
+    pods: Option<Arc<dyn Pods>>,
+    /// For each pod that was not known when it responded, the positions of its requests. They are not in the tally yet.
+    unplaced: BTreeMap<IpAddr, Vec<usize>>,
     /// Every request, if recording is enabled.
     requests: Option<Vec<Request>>,
 }
@@ -116,8 +108,10 @@ impl Traffic {
     }
 
     fn new(plan: &Plan, requests: Option<Vec<Request>>) -> Self {
+        let log =
+            RequestLog { tally: Tally::default(), pods: plan.to.pods.clone(), unplaced: BTreeMap::new(), requests };
         Self {
-            log: Arc::new(Mutex::new(RequestLog { tally: Tally::default(), requests })),
+            log: Arc::new(Mutex::new(log)),
             clients: JoinSet::new(),
             stop: CancellationToken::new(),
             abandons_requests: plan.spec().is_long(),
@@ -135,7 +129,7 @@ impl Traffic {
     /// Returns the results so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
-        self.log.lock().tally.clone()
+        self.log.lock().tally()
     }
 
     /// Returns the response time of each successful request so far, if the requests are recorded.
@@ -164,17 +158,65 @@ impl Traffic {
         // This cannot hang, because each request has its own timeout.
         while self.clients.join_next().await.is_some() {}
         let mut log = self.log.lock();
-        (log.tally.clone(), log.requests.take().unwrap_or_default())
+        (log.tally(), log.requests.take().unwrap_or_default())
     }
 }
 
 impl RequestLog {
-    fn record(&mut self, at: Instant, response: Result<String, RequestError>) {
+    fn record(&mut self, at: Instant, (response, pod): (Result<String, RequestError>, Option<IpAddr>)) {
         let duration = at.elapsed();
-        self.tally.count(&response, duration);
-        if let Some(requests) = &mut self.requests {
-            requests.push(Request { at, duration, response });
+        let response = response.map(|page| self.count_success(&page, pod));
+        match &response {
+            Ok(_) => self.tally.slowest = self.tally.slowest.max(duration),
+            Err(error) => {
+                self.tally.failed += 1;
+                if self.tally.failures.len() < MAX_STORED_FAILURES {
+                    self.tally.failures.push(error.to_string());
+                }
+            }
         }
+        if let Some(requests) = &mut self.requests {
+            requests.push(Request { at, duration, pod, response });
+        }
+    }
+
+    /// Counts the next request, and returns its version.
+    fn count_success(&mut self, page: &str, pod: Option<IpAddr>) -> String {
+        let (version, position) = match self.pods.as_ref().zip(pod) {
+            Some((pods, pod)) => (pods.version(pod).ok_or(pod), self.requests.as_ref().map_or(0, Vec::len)),
+            None => (Ok(version_of(page).to_owned()), 0),
+        };
+        match &version {
+            Ok(version) => *self.tally.by_version.entry(version.clone()).or_default() += 1,
+            Err(pod) => self.unplaced.entry(*pod).or_default().push(position),
+        }
+        // The pod may be gone when the tally is read.
+        self.place();
+        version.unwrap_or_else(|_| UNKNOWN.to_owned())
+    }
+
+    /// Counts the requests whose pods have become known.
+    fn place(&mut self) {
+        let Self { tally, pods, unplaced, requests } = self;
+        unplaced.retain(|pod, positions| {
+            let Some(version) = pods.as_ref().and_then(|pods| pods.version(*pod)) else { return true };
+            for position in &*positions {
+                if let Some(request) = requests.as_mut().and_then(|requests| requests.get_mut(*position)) {
+                    request.response = Ok(version.clone());
+                }
+            }
+            *tally.by_version.entry(version).or_default() += positions.len();
+            false
+        });
+    }
+
+    fn tally(&mut self) -> Tally {
+        self.place();
+        let mut tally = self.tally.clone();
+        for positions in self.unplaced.values() {
+            *tally.by_version.entry(UNKNOWN.to_owned()).or_default() += positions.len();
+        }
+        tally
     }
 }
 
@@ -186,8 +228,8 @@ async fn closed_loop(plan: Arc<Plan>, pause: Duration, log: Arc<Mutex<RequestLog
     let mut client = Client::new(plan);
     while !stop.is_cancelled() {
         let at = Instant::now();
-        let response = client.send().await;
-        let mut delay = if response.is_ok() { pause } else { failure_pause };
+        let response = client.send_with_pod().await;
+        let mut delay = if response.0.is_ok() { pause } else { failure_pause };
         log.lock().record(at, response);
         if is_simulated() && at.elapsed().is_zero() {
             // Repeating the request at once would stop the virtual clock.
@@ -203,7 +245,7 @@ async fn closed_loop(plan: Arc<Plan>, pause: Duration, log: Arc<Mutex<RequestLog
 async fn open_loop(plan: Arc<Plan>, period: Duration, log: Arc<Mutex<RequestLog>>, stop: CancellationToken) {
     let send = || async {
         let at = Instant::now();
-        let response = Client::new(plan.clone()).send().await;
+        let response = Client::new(plan.clone()).send_with_pod().await;
         log.lock().record(at, response);
     };
     let mut ticks = tokio::time::interval(period);

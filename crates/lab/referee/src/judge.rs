@@ -9,7 +9,7 @@ use serde::Serialize;
 use squall_collections::Order;
 
 use crate::history::{Author, Change, History, Transition, World};
-use crate::invariants::{ALL, Checker, Rule, Write};
+use crate::invariants::{ALL, Checker, Rule, Write, deposed};
 
 /// The result of judging a history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -40,11 +40,14 @@ pub struct ViolationRecord {
     pub invariant: &'static str,
     /// The details.
     pub message: String,
+    /// Whether the writer was a deposed leader, or had not yet seen a write of one.
+    #[serde(skip)]
+    pub is_of_two_leaders: bool,
 }
 
 impl Display for ViolationRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { revision, writer, invariant, message, at } = self;
+        let Self { revision, writer, invariant, message, at, .. } = self;
         write!(f, "revision {revision}, written by {writer} after {:.1} s: {message} ({invariant})", at.as_secs_f64())
     }
 }
@@ -66,6 +69,7 @@ pub struct Judge {
     changes: usize,
     /// The revision and the time of the latest change.
     latest: (u64, Duration),
+    deposed_writes: deposed::Writes,
 }
 
 impl Judge {
@@ -82,7 +86,8 @@ impl Judge {
         checkers: Vec<(Rule, Box<dyn Checker<String>>)>,
     ) -> Self {
         let second = Duration::from_secs(1) / time_divisor.max(1);
-        Self { world, second, checkers, violations: Vec::new(), changes: 0, latest: (0, Duration::ZERO) }
+        let (violations, deposed_writes) = (Vec::new(), deposed::Writes::default());
+        Self { world, second, checkers, violations, changes: 0, latest: (0, Duration::ZERO), deposed_writes }
     }
 
     /// Checks all changes of a history, and shows each to `visit`.
@@ -102,6 +107,9 @@ impl Judge {
     pub fn check_author(&mut self, revision: u64, author: &Author) {
         for (rule, checker) in &mut self.checkers {
             let found = checker.check_author(revision, author);
+            if found.is_some() && rule.name == deposed::RULE.name {
+                self.deposed_writes.latest = revision;
+            }
             self.violations.extend(found.map(|message| record(rule, (revision, self.latest.1), Some(author), message)));
         }
     }
@@ -118,9 +126,11 @@ impl Judge {
         let (not_before, not_after) = written.into_inner();
         let (world, second) = (&self.world, self.second);
         let write = Write { change, previous: previous.as_ref(), world, author, not_before, not_after, second };
+        let is_of_two_leaders = self.deposed_writes.explain(&write);
         for (rule, checker) in &mut self.checkers {
             let found = checker.check_write(&write).into_iter().filter(|_| !write.is_by_user());
-            self.violations.extend(found.map(|message| record(rule, self.latest, author, message)));
+            let record = |message| ViolationRecord { is_of_two_leaders, ..record(rule, self.latest, author, message) };
+            self.violations.extend(found.map(record));
         }
         Transition { change, previous, world }
     }
@@ -144,7 +154,7 @@ fn record(rule: &Rule, (revision, at): (u64, Duration), author: Option<&Author>,
         Some(Author { elected: None, user, .. }) => user.clone(),
         None => rule.writer.to_owned(),
     };
-    ViolationRecord { revision, writer, at, invariant: rule.name, message }
+    ViolationRecord { revision, writer, at, invariant: rule.name, message, is_of_two_leaders: false }
 }
 
 /// The minimum and maximum pod counts in a part of a history. They are only reported and not checked, because pods may

@@ -1,11 +1,12 @@
 //! Describes a map in a few sentences.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use crate::cell::Outcome;
 use crate::map::{Cell, Grid, INTERRUPTED, Map};
-use crate::mark::Mark;
+use crate::mark::{FailOn, Mark};
 use crate::plan::Strike;
 use crate::row;
 
@@ -17,13 +18,14 @@ struct Window<'a> {
     steps: RangeInclusive<usize>,
 }
 
-/// Returns the summary, which starts with the worst window.
+/// Returns the summary. It starts with the worst window, and sets apart what is not due to the update.
 pub fn sentences(map: &Map) -> Vec<String> {
     let marks = map.examples();
     let of_mark = |mark: Mark| compare(map, mark.verb(), |grid, cell| map.mark(grid, cell) == mark);
     let windows = map.updates.iter().flat_map(|grid| windows(map, grid));
-    // An inconclusive run says nothing about the update.
-    let harmful = windows.filter(|window| window.mark >= Mark::AddedLoss && window.mark != Mark::Inconclusive);
+    // Neither an inconclusive run nor a deposed leader says anything about the update.
+    let harmful =
+        windows.filter(|it| it.mark >= Mark::AddedLoss && !matches!(it.mark, Mark::Inconclusive | Mark::TwoLeaders));
     let worst = harmful.min_by_key(|it| (Reverse(it.mark), it.fault, Reverse(it.steps.end() - it.steps.start())));
     let mut summary = Vec::from_iter(worst.map(|window| describe(map, &window)));
     summary.push(compare(map, Mark::HalfDone.verb(), |_, cell| cell.finding.outcome == Outcome::HalfDone));
@@ -38,13 +40,16 @@ pub fn sentences(map: &Map) -> Vec<String> {
     });
     if marks.contains_key(&Mark::UsualLoss) {
         let verb = "loses more than the fault and the update do separately";
-        summary.push(compare(map, verb, |grid, cell| map.mark(grid, cell) == Mark::AddedLoss));
+        summary.push(compare(map, verb, |grid, cell| {
+            FailOn::AddedLoss.matches(&cell.finding, map.usual_loss(grid, cell))
+        }));
     }
-    let rare = [Mark::RolledBack, Mark::Violation, Mark::TwoLeaders, Mark::Unmet, Mark::Inconclusive];
+    let rare = [Mark::RolledBack, Mark::Violation, Mark::Unmet, Mark::Inconclusive];
     summary.extend(rare.into_iter().filter(|mark| marks.contains_key(mark)).map(of_mark));
     if !marks.contains_key(&Mark::Violation) && !marks.contains_key(&Mark::TwoLeaders) {
         summary.push("No invariant was broken.".to_owned());
     }
+    summary.extend(unavoidable(map));
     let (cells, misses) = (map.cells().count(), map.cells().filter(|cell| cell.finding.missed_faults > 0).count());
     summary.extend((misses > 0).then(|| format!("At {misses} of {cells} points, a fault found nothing to hit.")));
     let left_out = map.size.saturating_sub(cells);
@@ -54,6 +59,30 @@ pub fn sentences(map: &Map) -> Vec<String> {
     }
     summary.extend(map.interrupted.then(|| INTERRUPTED.to_owned()));
     summary
+}
+
+/// Describes the harm that the faults do whatever the update is.
+fn unavoidable(map: &Map) -> Option<String> {
+    let alone = map.updates.iter().flat_map(|grid| &grid.without_update).filter(|(_, lost)| **lost > 0);
+    let losing: BTreeSet<&String> = alone.map(|(fault, _)| fault).collect();
+    let harmed = Vec::from_iter(map.cells().filter(|cell| cell.finding.outcome == Outcome::TwoLeaders));
+    // Of a pair, the fault that has deposed the leader is not known.
+    let deposing =
+        harmed.iter().filter(|cell| cell.strikes.len() == 1).filter_map(|cell| map.faults.get(cell.strikes[0].fault));
+    let events = |faults: BTreeSet<&String>| {
+        let events = Vec::from_iter(map.faults.iter().filter(|it| faults.contains(it)).map(|it| row::event(it)));
+        (!events.is_empty()).then(|| format!(" if {}", events.join(" or ")))
+    };
+    let loss = events(losing).map(|events| format!("requests are lost without any update too{events}"));
+    let leaders = (!harmed.is_empty()).then(|| {
+        let (events, points) = (events(deposing.collect()).unwrap_or_default(), map.cells().count());
+        format!(
+            "any workload can get extra or missing pods from a deposed leader{events} ({} of {points} points)",
+            harmed.len()
+        )
+    });
+    let harms = Vec::from_iter(loss.into_iter().chain(leaders));
+    (!harms.is_empty()).then(|| format!("Not due to the update: {}.", harms.join("; ")))
 }
 
 fn windows<'a>(map: &Map, grid: &'a Grid) -> Vec<Window<'a>> {

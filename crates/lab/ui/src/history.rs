@@ -74,7 +74,7 @@ impl History {
             let index = self.periods.partition_point(|period| period.start < start);
             let is_first =
                 || self.periods.range(index.saturating_sub(OUTAGE_GAP_PERIODS)..).all(|period| period.failed == 0);
-            if matches!(response, Some(Err(_))) && is_first() {
+            if matches!(response, Some((Err(_), _))) && is_first() {
                 outage_start = Some(start + PERIOD - 1);
             }
             let Some(period) = self.periods.get_mut(index) else { continue };
@@ -196,8 +196,8 @@ mod tests {
         let load = Some(Load { service: "default/web".to_owned(), ..Load::default() });
         history.record(0, &Environment { load, ..Environment::default() });
         let mut count = |records| history.count(records, &Backends::of(&view, "default/web"), None);
-        assert_eq!(count(vec![(10, None), (20, None), (600, None), (600, Some(Ok("yes".to_owned())))]), None);
-        let late = |sent| vec![(sent, Some(Err("no response within 5s".to_owned())))];
+        assert_eq!(count(vec![(10, None), (20, None), (600, None), (600, Some((Ok(()), None)))]), None);
+        let late = |sent| vec![(sent, Some((Err("no response within 5s".to_owned()), None)))];
         assert_eq!((count(late(10)), count(late(20))), (Some(499), None));
         let failed =
             |time| history.at(time).load.unwrap().periods.iter().map(|period| period.failed).collect::<Vec<_>>();

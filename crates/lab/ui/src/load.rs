@@ -4,7 +4,7 @@
 //! send few requests during an outage, and understate it.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,8 +26,6 @@ const RECENT_PERIODS: usize = 6;
 const GRACE_PERIODS: usize = 2;
 /// The maximum number of distinct pods and failure reasons tracked per period.
 const MAX_TRACKED: usize = 48;
-/// How many words of a response are searched for a pod name.
-const MAX_SEARCHED_WORDS: usize = 32;
 
 /// The requests sent in one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -42,7 +40,7 @@ pub struct Period {
     pub failed: usize,
     /// The number of failures by error and responding version.
     pub reasons: BTreeMap<(String, String), usize>,
-    /// For each pod whose name appeared in a response body, whether its last response succeeded.
+    /// For each pod that has responded, whether its last response succeeded.
     pub pods: BTreeMap<String, bool>,
     /// A problem with the Service's pods during the period.
     pub trouble: Option<Trouble>,
@@ -67,10 +65,9 @@ impl Period {
 
     /// Counts the outcome of one request. `pods` are the Service's pods, which are used to find the version that
     /// responded.
-    pub fn count(&mut self, response: &Result<String, String>, pods: &Backends<'_>) {
-        let (Ok(text) | Err(text)) = response;
-        let words = text.split(|letter: char| !letter.is_alphanumeric() && letter != '-').take(MAX_SEARCHED_WORDS);
-        let pod = words.filter_map(|word| pods.by_name.get(word)).next();
+    pub fn count(&mut self, (response, address): &Outcome, pods: &Backends<'_>) {
+        let has_response = response.as_ref().err().is_none_or(|problem| problem.starts_with("HTTP"));
+        let pod = address.filter(|_| has_response).and_then(|address| pods.by_address.get(&address));
         if let Some(pod) = pod.filter(|pod| self.pods.len() < MAX_TRACKED || self.pods.contains_key(&pod.name)) {
             self.pods.insert(pod.name.clone(), response.is_ok());
         }
@@ -97,7 +94,8 @@ impl Period {
 
 /// The pods of a service.
 pub struct Backends<'a> {
-    by_name: BTreeMap<&'a str, &'a Pod>,
+    all: Vec<&'a Pod>,
+    by_address: BTreeMap<IpAddr, &'a Pod>,
     /// The version of all serving pods, or empty if their versions differ.
     version: &'a str,
 }
@@ -107,16 +105,17 @@ impl<'a> Backends<'a> {
     pub fn of(view: &'a ClusterView, service: &str) -> Self {
         let service = view.service(service);
         let pods = view.pods.values().filter(|pod| service.is_some_and(|service| service.selects(pod)));
-        let by_name: BTreeMap<_, _> = pods.map(|pod| (pod.name.as_str(), pod)).collect();
-        let serving = by_name.values().filter(|pod| matches!(pod.state, PodState::Ready | PodState::Terminating));
+        let all: Vec<&Pod> = pods.collect();
+        let by_address = all.iter().filter_map(|pod| Some((pod.address?, *pod))).collect();
+        let serving = all.iter().filter(|pod| matches!(pod.state, PodState::Ready | PodState::Terminating));
         let mut versions = serving.map(|pod| pod.version.as_str());
         let version = versions.next().filter(|first| versions.all(|other| other == *first)).unwrap_or_default();
-        Self { by_name, version }
+        Self { all, by_address, version }
     }
 
     /// Returns a problem with the pods that can make requests fail.
     pub fn trouble(&self, is_down: impl Fn(&str) -> bool) -> Option<Trouble> {
-        let of_state = |state| self.by_name.values().filter(move |pod| pod.state == state);
+        let of_state = |state| self.all.iter().filter(move |pod| pod.state == state);
         match of_state(PodState::Ready).find(|pod| is_down(&pod.node)) {
             Some(pod) => Some(Trouble::DeadNode(pod.node.clone())),
             None if of_state(PodState::Ready).next().is_none() => Some(Trouble::NoPod),
@@ -136,7 +135,7 @@ pub struct Recent<'a> {
     pub lost: usize,
     /// The successful requests of periods whose other requests may still be lost. They would make the loss look smaller.
     pub premature: usize,
-    /// For each pod whose name appeared in a response body, whether its last response succeeded.
+    /// For each pod that has responded, whether its last response succeeded.
     pub pods: BTreeMap<&'a str, bool>,
 }
 
@@ -176,8 +175,10 @@ impl<'a> Recent<'a> {
 }
 
 /// The time at which a request was sent, in Unix milliseconds, and its outcome. Each request is recorded twice: with
-/// `None` when it is sent, and with the response body or the error when it finishes.
-pub type RequestRecord = (i64, Option<Result<String, String>>);
+/// `None` when it is sent, and with its outcome when it finishes.
+pub type RequestRecord = (i64, Option<Outcome>);
+/// Success or the error, and the pod that got the request.
+pub type Outcome = (Result<(), String>, Option<IpAddr>);
 
 /// Sends requests to a Service until it is dropped.
 pub struct LoadGenerator {
@@ -196,7 +197,7 @@ impl LoadGenerator {
         let known = address.clone();
         let host = service.rsplit('/').next().unwrap_or_default();
         let mut sending = JoinSet::new();
-        sending.spawn(send(Destination::new(move || *known.lock(), host, "/"), Arc::clone(&records)));
+        sending.spawn(send(known, host.to_owned(), Arc::clone(&records)));
         Self { service, address, records, _sending: sending }
     }
 
@@ -208,7 +209,7 @@ impl LoadGenerator {
 }
 
 /// Sends requests forever. The request timeout bounds the number in flight.
-async fn send(to: Destination, records: Arc<Mutex<Vec<RequestRecord>>>) {
+async fn send(address: Arc<Mutex<Option<SocketAddr>>>, host: String, records: Arc<Mutex<Vec<RequestRecord>>>) {
     let mut tick = interval(Duration::from_secs(1) / RATE);
     let mut requests = JoinSet::new();
     tick.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -216,12 +217,14 @@ async fn send(to: Destination, records: Arc<Mutex<Vec<RequestRecord>>>) {
         tick.tick().await;
         while requests.try_join_next().is_some() {}
         let sent = Timestamp::now().as_millisecond();
-        let to = to.clone();
+        let to = address
+            .lock()
+            .map_or_else(|| Destination::new(|| None, &host, "/"), |at| Destination::service(at, &host, "/"));
         let records = records.clone();
         records.lock().push((sent, None));
         requests.spawn(async move {
-            let response = to.get().await.map_err(|lost| lost.to_string());
-            records.lock().push((sent, Some(response)));
+            let (response, pod) = to.get_with_pod().await;
+            records.lock().push((sent, Some((response.map(drop).map_err(|lost| lost.to_string()), pod))));
         });
     }
 }

@@ -63,7 +63,7 @@ impl RecordedLoad {
         for period in self.requests.chunk_by(|(one, _), (next, _)| one / PERIOD == next / PERIOD) {
             let records = period
                 .iter()
-                .flat_map(|(time, error)| [(*time, None), (*time, Some(error.clone().map_or(Ok(String::new()), Err)))]);
+                .flat_map(|(time, error)| [(*time, None), (*time, Some((error.clone().map_or(Ok(()), Err), None)))]);
             let outage = timeline.with_revision(timeline.revision_at(period[0].0), |view, _| {
                 history.count(records.collect(), &Backends::of(view, &self.service), None)
             });

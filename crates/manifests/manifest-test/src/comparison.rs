@@ -215,6 +215,7 @@ fn more_losses(check: Check, old: &[Observation], new: &[Observation]) -> Option
             | CauseKind::CutShort
             | CauseKind::ContainerEnded
             | CauseKind::ContainerLate
+            | CauseKind::Blocked
             | CauseKind::Unknown => true,
             // The timing of one probe can decide whether a broken version gets any request before the undo.
             CauseKind::ErrorResponse | CauseKind::Crash => !check.has_broken_version() || had(cause.breaker),

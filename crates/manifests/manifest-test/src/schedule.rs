@@ -13,7 +13,7 @@ use crate::check::Check;
 use crate::observation::{Behavior, RunResult};
 use crate::plan::{Batch, Setup, ShapeFinder, Variant, batches, has_shapes, may_avoid_each_other, tested_replicas};
 
-/// The number of seeds for a check whose result depends on where the pods run.
+/// The number of seeds for a check whose result depends on where the pods run, or on the order of the nodes.
 const PLACEMENT_SEEDS: u64 = 3;
 
 /// The maximum number of seeds for each workload and check. A limit of zero skips the check.
@@ -116,18 +116,18 @@ impl<'a> Subject<'a> {
         jobs
     }
 
-    /// Returns the number of seeds. One is enough for a one-replica workload or a DaemonSet, because their pods can be
-    /// placed in only one way. A check on real processes has no seed, and also runs once.
+    /// Returns the number of seeds. The pods of a one-replica workload or a DaemonSet can be placed in only one way, but
+    /// Kubernetes updates the nodes of a DaemonSet in no fixed order. A check on real processes has no seed, and runs once.
     fn seeds(&self, check: Check, model: &Model, workload: &Workload) -> u64 {
-        let may_differ = workload.kind != WorkloadKind::DaemonSet
-            && workload.replicas > 1
-            && (self.is_exhaustive || !is_always_hit_alike(check, model, workload));
-        let depends_on_placement = check == Check::Drain || check.is_node_failure();
-        if may_differ && depends_on_placement && self.setup.backend == Backend::Simulation {
-            PLACEMENT_SEEDS
-        } else {
-            1
-        }
+        let may_differ = match workload.kind {
+            WorkloadKind::DaemonSet => check == Check::Rollout || check.has_broken_version(),
+            _ => {
+                (check == Check::Drain || check.is_node_failure())
+                    && workload.replicas > 1
+                    && (self.is_exhaustive || !is_always_hit_alike(check, model, workload))
+            }
+        };
+        if may_differ && self.setup.backend == Backend::Simulation { PLACEMENT_SEEDS } else { 1 }
     }
 }
 

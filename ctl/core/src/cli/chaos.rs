@@ -211,8 +211,8 @@ pub struct ChaosRunArgs {
     /// Let the members apply link faults themselves, as in a cluster from "cluster up"
     #[arg(long)]
     pub no_link_proxy: bool,
-    /// With "kubernetes", recover from faults as Kubernetes does, whatever the scenario says
-    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
+    /// How to recover from faults, whatever the scenario says
+    #[arg(long, value_name = "MODE", value_enum)]
     pub recovery: Option<Recovery>,
     #[command(flatten)]
     pub outputs: ReportArgs,

@@ -135,10 +135,8 @@ pub struct TopologyArgs {
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,
-    /// With "kubernetes", recover from faults as Kubernetes does
-    ///
-    /// A deposed leader can then still write, no write is repeated, requests wait for a quorum, and watches back off.
-    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
+    /// How to recover from faults [default: kubernetes]
+    #[arg(long, value_name = "MODE", value_enum)]
     pub recovery: Option<Recovery>,
     /// Route all connections through a link proxy, as scenarios do
     ///

@@ -127,7 +127,7 @@ pub struct RollingUpdateArgs {
     /// Roll back an unfinished update
     #[arg(long)]
     pub rollback: bool,
-    /// Retry each request during an outage, as other commands do, for --request-timeout or 15s
+    /// Retry each request during an outage, also a write, for --request-timeout or 15s
     ///
     /// By default, a refused or reset connection ends the update and a hanging one stalls it, as in kubectl 1.17.
     #[arg(long)]

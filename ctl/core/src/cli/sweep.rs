@@ -94,8 +94,8 @@ pub struct SweepArgs {
     /// Seed of the simulation and of the order of the cells [default: 1]
     #[arg(long)]
     pub seed: Option<u64>,
-    /// With "kubernetes", recover from faults as Kubernetes does, whatever the scenario says
-    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
+    /// How to recover from faults, whatever the scenario says
+    #[arg(long, value_name = "MODE", value_enum)]
     pub recovery: Option<Recovery>,
     /// Disable one safety mechanism, to verify that the sweep finds the consequences
     #[arg(long, value_name = "MUTANT")]

@@ -97,3 +97,22 @@ fn terminal_phase_is_final() {
         assert_eq!((signalled(&late, 10), late.status.phase.as_str()), (vec![(2, 30)], phase));
     }
 }
+
+#[test]
+fn deleted_pod_stays_ready_until_a_probe_fails_or_its_last_container_exits() {
+    let probe = json!({"tcpSocket": {"port": 80}, "periodSeconds": 2, "failureThreshold": 3});
+    for (probe, ready_later) in [(Value::Null, "True"), (probe, "False")] {
+        let mut pod = pod_of(
+            json!({"containers": [{"name": "a", "image": "x", "readinessProbe": probe}, {"name": "b", "image": "x"}]}),
+        );
+        let (running, exited) = (view_with(attempt(0, None)), view_with(attempt(0, Some((0, 101)))));
+        pod.status = decide_at(&pod, &[running.clone(), running.clone()], 90).status;
+        let ready = |pod: &Pod, other: &ContainerView, second| {
+            condition(&decide_at(pod, &[exited.clone(), other.clone()], second), "Ready").0.to_owned()
+        };
+        assert_eq!(ready(&pod, &running, 102), "False", "a crash is reported at once");
+        let pod = deleted(pod, 30);
+        assert_eq!([ready(&pod, &running, 106), ready(&pod, &running, 107)], ["True", ready_later]);
+        assert_eq!(ready(&pod, &exited, 102), "False");
+    }
+}

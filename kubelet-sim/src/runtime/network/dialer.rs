@@ -8,7 +8,6 @@ use squall_server::Gateway;
 use squall_server::links::LinkStream;
 
 use super::firewall::Firewall;
-use super::loss_log::LossLog;
 use crate::node_link::NodeLink;
 
 /// Returns the simulated network link of the node that owns an address. Only the nodes of a multi-node kubelet have
@@ -22,16 +21,14 @@ pub struct Dialer {
     pub gateway: Gateway,
     /// The links of the nodes in this process.
     pub links: LinkLookup,
-    /// Records the Service connections on which a request may have been lost.
-    pub losses: LossLog,
     /// Decides which connections pods may open. [`Dialer::connect`] does not apply it, because it also serves the host.
     pub firewall: Firewall,
 }
 
 impl Dialer {
     /// Creates a dialer without node links and without firewall rules.
-    pub fn new(gateway: Gateway, losses: LossLog) -> Self {
-        Self { gateway, links: Arc::new(|_| None), losses, firewall: Firewall::default() }
+    pub fn new(gateway: Gateway) -> Self {
+        Self { gateway, links: Arc::new(|_| None), firewall: Firewall::default() }
     }
 
     /// Connects to a pod, from another pod or from the node. During a partition, waits until it is healed.

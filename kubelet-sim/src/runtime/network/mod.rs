@@ -1,14 +1,12 @@
 //! The network as seen by a container: cluster DNS names, and connections to Services and pods. No connection ever
 //! leaves the cluster.
 //!
-//! [`proxy`] is the Service data plane. It picks a pod from `backends` and connects through the [`dialer`], `relay`
-//! copies the data, and [`loss_log`] records the connections that may have lost a request. `firewall` applies
-//! NetworkPolicies to the connections that containers open.
+//! [`proxy`] is the Service data plane. It picks a pod from `backends` and connects through the [`dialer`], and
+//! `relay` copies the data. `firewall` applies NetworkPolicies to the connections that containers open.
 
 mod backends;
 pub mod dialer;
 mod firewall;
-pub mod loss_log;
 pub mod proxy;
 pub mod relay;
 mod socket;
@@ -153,6 +151,7 @@ impl Network {
         let (host, port) = dependency.split_once(':').unwrap_or((dependency, ""));
         let Some(port) = port.parse().ok().or_else(|| self.first_port(host)) else { return true };
         let Ok((_, pod)) = self.route(host, port) else { return true };
+        self.dialer.firewall.wait_until_allowed(self.pod.address, pod).await;
         match self.dialer.connect(Some(self.pod.address), pod).await {
             Ok(mut stream) => {
                 // Any reaction will do, even an error.
@@ -381,7 +380,7 @@ impl Network {
             ..Default::default()
         };
         let table = cri::SetServicesRequest { names: vec![elsewhere], ..Default::default() };
-        let dialer = Dialer::new(squall_server::Gateway::default(), Default::default());
+        let dialer = Dialer::new(squall_server::Gateway::default());
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
         let namespace = "default".to_owned();
         let name = "p".to_owned();

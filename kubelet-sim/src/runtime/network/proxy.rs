@@ -3,11 +3,11 @@
 //! that backend refuses it. With `--retry-backends`, the proxy tries the next backend instead.
 //!
 //! All nodes listen on the addresses of Services, and the kernel spreads the connections like a load balancer. A node
-//! leaves that load balancer with [`Proxy::withdraw`].
+//! leaves that load balancer with [`Proxy::withdraw`], and leaves frozen nodes behind with [`Proxy::regroup`].
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,8 +17,7 @@ use squall_platform::net::{TcpListener, TcpStream};
 use squall_platform::task::{self, JoinHandle};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::faults::mutants::Mutant;
-use squall_server::ports;
-use tokio::time::Instant;
+use squall_server::{announcement, ports};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::backends::{rank, socket_address};
@@ -30,9 +29,6 @@ const BACKLOG: u32 = 1_024;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// The connect timeout if there is only one backend to try. Most clients give up sooner.
 const SOLE_BACKEND_TIMEOUT: Duration = Duration::from_secs(30);
-/// A connection that lasts longer is recorded in the loss log even if it ends normally. The proxy does not parse
-/// requests, so it cannot tell whether the pod closed a kept connection in the middle of one.
-const LONG_CONNECTION: Duration = Duration::from_millis(100);
 
 /// How many backends are tried for a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -55,7 +51,8 @@ struct Table {
 impl Table {
     /// Returns the backends to try for a connection.
     fn attempts(&self, client: IpAddr, retries: Retries) -> Vec<SocketAddr> {
-        let mut order = self.order(client);
+        let mut order =
+            self.order(if announcement::is_expected_by(client) { Ipv4Addr::LOCALHOST.into() } else { client });
         if retries == Retries::None {
             order.truncate(1);
         }
@@ -84,6 +81,8 @@ pub struct Proxy {
     retries: Retries,
     /// Whether the proxy leaves an address to the other nodes that listen on it.
     is_withdrawn: bool,
+    /// Whether the listeners are in the kernel's second group, because a frozen node is in the first.
+    is_in_second_group: bool,
 }
 
 struct Frontend {
@@ -97,16 +96,42 @@ impl Proxy {
     /// Creates a proxy without listeners.
     pub fn new(dialer: Dialer, retries: Retries) -> Self {
         let retries = if Mutant::OneBackend.is_on() { Retries::None } else { retries };
-        Self { table: Arc::default(), frontends: HashMap::new(), dialer, retries, is_withdrawn: false }
+        Self {
+            table: Arc::default(),
+            frontends: HashMap::new(),
+            dialer,
+            retries,
+            is_withdrawn: false,
+            is_in_second_group: false,
+        }
     }
 
     /// Stops listening on the addresses that other nodes serve too. As with a load balancer whose targets all fail their
     /// health checks, the last node keeps its traffic. `node` is this node's own address.
     pub async fn withdraw(&mut self, node: IpAddr) {
         self.is_withdrawn = true;
-        let shared: Vec<_> = self.frontends.extract_if(|address, _| address.ip() != node).collect();
+        let shared = self.take_shared(node);
+        self.close(shared).await;
+        self.set(self.table.clone());
+    }
+
+    /// Moves the listeners away from those of frozen nodes, which the kernel would keep assigning connections to, or back.
+    pub async fn regroup(&mut self, node: IpAddr, has_frozen_nodes: bool) {
+        if std::mem::replace(&mut self.is_in_second_group, has_frozen_nodes) != has_frozen_nodes {
+            let shared = self.take_shared(node);
+            self.set(self.table.clone());
+            self.close(shared).await;
+        }
+    }
+
+    fn take_shared(&mut self, node: IpAddr) -> Vec<Frontend> {
+        self.frontends.extract_if(|address, _| address.ip() != node).map(|(_, frontend)| frontend).collect()
+    }
+
+    /// Closes listeners, and serves the connections in their queues.
+    async fn close(&self, frontends: Vec<Frontend>) {
         let mut stopped = Vec::new();
-        for (_, Frontend { backends, task, running }) in shared {
+        for Frontend { backends, task, running } in frontends {
             drop(running);
             stopped.extend(task.await.map(|listener| (listener, backends)));
         }
@@ -117,7 +142,6 @@ impl Proxy {
                 task::spawn(forward(client, from, order, self.dialer.clone()));
             }
         }
-        self.set(self.table.clone());
     }
 
     /// Ends the effect of [`Self::withdraw`].
@@ -146,7 +170,7 @@ impl Proxy {
             match self.frontends.get(&address) {
                 Some(frontend) => frontend.backends.store(Arc::new(table)),
                 None if self.is_withdrawn && has_listener(address) => {}
-                None => match listen(address) {
+                None => match self.listen(address) {
                     Ok((listener, problem)) => {
                         problem.into_iter().for_each(&mut report_unbound);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
@@ -165,14 +189,21 @@ impl Proxy {
         }
         unbound
     }
-}
 
-/// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service. Also returns a warning if
-/// the listener has a substitute port.
-fn listen(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
-    let listener = ports::bind_shared(address)?.listen(BACKLOG)?;
-    let notice = ports::notice(address, listener.local_addr()?);
-    Ok((listener, notice))
+    /// Listens with `SO_REUSEPORT`, because every node listens on the addresses of every Service. Also returns a warning if
+    /// the listener has a substitute port.
+    fn listen(&self, address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
+        let socket = ports::bind_shared(address)?;
+        if self.is_in_second_group
+            && address.ip().is_loopback()
+            && let Err(error) = socket.join_second_group()
+        {
+            tracing::warn!(%error, %address, "a frozen node keeps its share of the connections");
+        }
+        let listener = socket.listen(BACKLOG)?;
+        let notice = ports::notice(address, listener.local_addr()?);
+        Ok((listener, notice))
+    }
 }
 
 fn has_listener(address: SocketAddr) -> bool {
@@ -200,22 +231,27 @@ async fn accept(listener: &TcpListener, backends: Backends, dialer: Dialer, retr
 
 /// Forwards a connection to the first backend that accepts it. If none does, the client sees a reset, which is the
 /// closest thing to refusing a connection that is already accepted.
-async fn forward(client: TcpStream, from: SocketAddr, backends: Vec<SocketAddr>, dialer: Dialer) {
+async fn forward(mut client: TcpStream, from: SocketAddr, backends: Vec<SocketAddr>, dialer: Dialer) {
     let limit = if backends.len() == 1 { SOLE_BACKEND_TIMEOUT } else { CONNECT_TIMEOUT };
-    for backend in backends {
+    let announce = async |client: &mut TcpStream, backend| {
+        !announcement::is_expected_by(from.ip()) || announcement::send(client, backend).await.is_ok()
+    };
+    for &backend in &backends {
+        // The last backend is announced first, so that the client knows it even if it refuses or hangs.
+        let is_last = backends.last() == Some(&backend);
+        if is_last && !announce(&mut client, backend).await {
+            return;
+        }
         if let Ok(Ok(server)) = tokio::time::timeout(limit, dialer.connect(None, backend)).await {
-            let opened = Instant::now();
-            let relaying = relay(client, server);
-            let bytes_from_pod = match (dialer.links)(backend.ip()) {
-                Some(link) => link.run_while_up(relaying).await,
-                None => relaying.await,
-            };
-            if !matches!(bytes_from_pod, Ok(1..)) || opened.elapsed() > LONG_CONNECTION {
-                dialer.losses.record_connection(from, backend);
+            if is_last || announce(&mut client, backend).await {
+                let relaying = relay(client, server);
+                match (dialer.links)(backend.ip()) {
+                    Some(link) => link.run_while_up(relaying).await,
+                    None => relaying.await,
+                }
             }
             return;
         }
-        dialer.losses.record_connection(from, backend);
     }
     // Best effort: if this fails, the client sees a normal close instead of a reset.
     drop(client.set_zero_linger());
@@ -261,7 +297,7 @@ mod tests {
         let table = Arc::new(ArcSwap::from_pointee(Table { backends, client_affinity: false }));
         let frontend = TcpListener::bind(any_port).unwrap();
         let address = frontend.local_addr().unwrap();
-        let dialer = Dialer::new(Gateway::default(), Default::default());
+        let dialer = Dialer::new(Gateway::default());
         task::spawn(async move { accept(&frontend, table, dialer, retries).await });
         task::spawn(async move {
             loop {

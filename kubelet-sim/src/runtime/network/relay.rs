@@ -8,18 +8,15 @@ use squall_platform::net::TcpStream;
 use squall_server::links::LinkStream;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf, copy_bidirectional};
 
-/// Copies data until both sides have closed, and returns the number of bytes that the pod sent. A close is passed on at
-/// once. After an error, both sides see a reset.
-pub async fn relay(mut client: TcpStream, pod: LinkStream) -> io::Result<u64> {
+/// Copies data until both sides have closed. A close is passed on at once. After an error, both sides see a reset.
+pub async fn relay(mut client: TcpStream, pod: LinkStream) {
     // Disable Nagle's algorithm to avoid delaying small messages.
     drop((client.set_nodelay(true), pod.set_nodelay()));
     let mut pod = PodEnd { stream: pod, has_read_all: false, write_error: None };
-    let copied = copy_bidirectional(&mut client, &mut pod).await;
-    if copied.is_err() {
+    if copy_bidirectional(&mut client, &mut pod).await.is_err() {
         // Best effort: if this fails, the peer sees a normal close instead of a reset.
         drop((client.set_zero_linger(), pod.stream.socket().map(TcpStream::set_zero_linger)));
     }
-    copied.map(|(_, from_pod)| from_pod)
 }
 
 /// The connection to a pod. It reports a failed write only after everything that the pod sent has been read. Otherwise,

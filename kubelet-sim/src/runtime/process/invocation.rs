@@ -62,7 +62,7 @@ impl Invocation {
         let dir = own_dir.or(defaults.workdir).unwrap_or_else(|| "/".into());
         let mut invocation =
             Self { args, variables, dir, account, stop_signal: defaults.stop_signal, warnings: Vec::new() };
-        if let Some(name) = settings.stop_signal.as_ref().or(image_signal) {
+        if let Some(name) = image_signal {
             invocation.set_stop_signal(name);
         }
         if let Program::Image(real) = &spec.program {

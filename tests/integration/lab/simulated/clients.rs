@@ -85,6 +85,6 @@ async fn each_client_sees_the_failures_of_its_kind() {
         let failures = arm["requests"]["failures"].as_array().unwrap();
         let causes: BTreeSet<&str> = failures.iter().map(|failure| failure["breaker"].as_str().unwrap()).collect();
         assert_eq!(causes, cause.iter().copied().collect::<BTreeSet<_>>(), "{name}: {failures:?}");
-        assert!(cause.is_some() || arm["requests"]["answered"]["it"].is_u64(), "{name} got no response");
+        assert!(cause.is_some() || arm["requests"]["answered"]["v1"].is_u64(), "{name} got no response");
     }
 }

@@ -6,6 +6,7 @@ mod clients;
 mod lean;
 mod mutants;
 mod pod_faults;
+mod request_path;
 #[cfg(target_os = "linux")]
 mod seeds;
 mod sweeps;

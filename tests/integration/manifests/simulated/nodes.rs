@@ -24,19 +24,19 @@ fn await_node(ready: &str, seconds: u64) -> String {
 }
 
 #[tokio::test]
-async fn node_is_not_ready_during_a_fault_and_the_report_names_the_differences() {
+async fn node_is_not_ready_during_a_fault_and_the_report_names_no_difference() {
     let _serial = SERIAL.lock().await;
-    for (fault, ready, difference) in [
-        ("hang: node-0", "False", "[]"),
-        ("pause: runtime-0", "False", "containers stopped with their runtime"),
-        ("kill: runtime-0", "False", "containers stopped with their runtime"),
-        ("kill: kubelet-0", "Unknown", "while their kubelet restarted"),
-        ("cut: {from: kubelets, to: apiservers}", "Unknown", "a silent node reconnected at once"),
+    for (fault, ready, seconds) in [
+        ("hang: node-0", "False", 150),
+        ("pause: runtime-0", "False", 150),
+        ("kill: runtime-0", "False", 60),
+        ("kill: kubelet-0", "Unknown", 150),
+        ("cut: {from: kubelets, to: apiservers}", "Unknown", 150),
     ] {
-        let [broken, healed] = [ready, "True"].map(|ready| await_node(ready, 150));
+        let [broken, healed] = [await_node(ready, seconds), await_node("True", 150)];
         let record = simulate(&format!("{{fault: {{{fault}}}, name: f}}, {broken}, {{heal: f}}, {healed}")).await;
         assert_eq!(outcome(&record), "pass", "{fault}: {}", reasons(&record));
-        assert!(record["differences"].to_string().contains(difference), "{fault}: {}", record["differences"]);
+        assert_eq!(record["differences"], json!([]), "{fault}");
     }
 }
 

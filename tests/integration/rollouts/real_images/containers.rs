@@ -111,7 +111,8 @@ async fn pulls_stop_signals_and_errors_follow_kubernetes() {
         host.ctl.wait_for_text(&format!("describe pod {name}"), expected).await.unwrap();
     }
     let script = "trap 'exit 3' QUIT; trap 'exit 10' USR1; echo up; sleep 1000 & wait";
-    for (name, lifecycle, code) in [("quit", json!({}), "3"), ("usr1", json!({"stopSignal": "SIGUSR1"}), "10")] {
+    // The image's signal applies, because the apiserver drops `stopSignal`.
+    for (name, lifecycle, code) in [("quit", json!({}), "3"), ("usr1", json!({"stopSignal": "SIGUSR1"}), "3")] {
         let container = json!({"image": "alias:latest", "command": ["sh", "-c", script], "lifecycle": lifecycle});
         host.create_pod(name, container, json!({"os": {"name": "linux"}})).await;
         host.ctl.wait_for_text(&format!("logs {name}"), "up").await.unwrap();

@@ -93,6 +93,10 @@ fn set_container_defaults(container: &mut Container) {
     for probe in [&mut container.liveness_probe, &mut container.readiness_probe, &mut container.startup_probe] {
         probe.as_deref_mut().map(set_probe_defaults);
     }
+    // The feature gate `ContainerStopSignals` is off by default.
+    container
+        .lifecycle
+        .take_if(|it| it.stop_signal.take().is_some() && it.post_start.is_none() && it.pre_stop.is_none());
     if let Some(lifecycle) = &mut container.lifecycle {
         for hook in [&mut lifecycle.post_start, &mut lifecycle.pre_stop].into_iter().flatten() {
             hook.http_get.as_mut().map(set_get_defaults);

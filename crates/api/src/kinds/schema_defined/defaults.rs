@@ -52,6 +52,7 @@ pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
 /// Returns the fields that Kubernetes drops because their feature gates are off by default.
 fn disabled_fields(message: &str) -> &'static [&'static str] {
     match message {
+        "apps.v1.RollingUpdateStatefulSetStrategy" => &["maxUnavailable"],
         "resource.v1.Device" => &["nodeAllocatableResourceMappings"],
         "resource.v1.DeviceAttribute" => &["bools", "ints", "strings", "versions"],
         "storage.v1.CSIDriverSpec" => &["preventPodSchedulingIfMissing"],

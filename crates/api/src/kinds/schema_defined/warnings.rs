@@ -43,11 +43,6 @@ pub(super) fn warn(object: &SchemaDefinedObject, old: Option<&SchemaDefinedObjec
                 let reported = if is_new { claim.clone() } else { claim.child("Spec") };
                 claim_size(&reported, &claim.child("spec"), warnings);
             }
-            let unavailable = spec.child("updateStrategy").child("rollingUpdate").child("maxUnavailable");
-            if unavailable.is_set() && is_changed {
-                let text = "Kubernetes 1.36 ignores this field unless the feature gate MaxUnavailableStatefulSet is on";
-                warnings.at(&unavailable.path, text);
-            }
             if spec.child("revisionHistoryLimit").number() < 0 {
                 let text = "a negative value retains all historical revisions; a value >= 0 is recommended";
                 warnings.at(&spec.path.child("revisionHistoryLimit"), text);

@@ -46,8 +46,6 @@ pub struct RealSettings {
     pub added_capabilities: Vec<String>,
     /// `capabilities.drop`.
     pub dropped_capabilities: Vec<String>,
-    /// `lifecycle.stopSignal`.
-    pub stop_signal: Option<String>,
 }
 
 /// A host directory or file that is mounted into a container.

@@ -105,6 +105,16 @@ impl TcpSocket {
         Ok(Self(SocketKind::System(socket)))
     }
 
+    /// Takes a shared socket out of the group of its address. Linux keeps a second group for the sockets that are bound to
+    /// the loopback device, and gives all connections to the group that was joined last.
+    pub fn join_second_group(&self) -> io::Result<()> {
+        match &self.0 {
+            #[cfg(target_os = "linux")]
+            SocketKind::System(socket) => socket.bind_device(Some(b"lo")),
+            _ => Err(io::ErrorKind::Unsupported.into()),
+        }
+    }
+
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
         match &self.0 {
             SocketKind::System(socket) => socket.local_addr(),

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use crate::flags::FaultFlags;
+use crate::flags::{FaultFlags, Recovery};
 
 use crate::faults::service::Target;
 use crate::faults::{mutants, process, service};
@@ -18,7 +18,9 @@ pub fn init_with(flags: &FaultFlags, target: Arc<dyn Target>) -> anyhow::Result<
     if let Some(name) = &flags.mutant {
         mutants::choose(name).map_err(anyhow::Error::msg)?;
     }
-    flags.kubernetes_recovery.into_iter().for_each(crate::recovery::follow_kubernetes);
+    if flags.recovery == Recovery::Kubernetes {
+        crate::recovery::follow_kubernetes(flags.kubernetes_recovery);
+    }
     if let (Some(file), Some(end)) = (&flags.link_faults, &flags.link_end) {
         crate::links::init(file, end)?;
     }

@@ -26,7 +26,7 @@ pub struct ContainerFlags {
     #[arg(long)]
     pub retry_backends: bool,
 
-    /// File in which to record each Service connection that got no response from its pod
+    /// File in which to record the output of real programs, so that a report can explain lost requests
     #[arg(long, value_name = "FILE")]
     pub losses: Option<PathBuf>,
 

@@ -7,11 +7,11 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Recovery {
-    /// Fence a deposed leader, repeat writes, answer at once without a quorum, and reconnect at once
-    #[default]
-    Squall,
     /// Let a deposed leader write and then restart, repeat no write, hold requests, and back off watches
+    #[default]
     Kubernetes,
+    /// Fence a deposed leader, repeat writes, answer at once without a quorum, and reconnect at once
+    Squall,
 }
 
 impl Recovery {
@@ -27,6 +27,12 @@ impl Recovery {
     /// Returns whether this is the default.
     #[must_use]
     pub const fn is_default(&self) -> bool {
-        matches!(self, Self::Squall)
+        matches!(self, Self::Kubernetes)
+    }
+
+    /// Returns the mode of a stored cluster that names none.
+    #[must_use]
+    pub const fn of_unmarked_cluster() -> Self {
+        Self::Squall
     }
 }

@@ -40,6 +40,8 @@ pub struct RuntimeFlags {
 impl RuntimeFlags {
     /// The suffix that turns the path of a runtime's socket into that of the socket which announces a pause.
     pub const PAUSE_SUFFIX: &str = ".pause";
+    /// The same for the socket at which the other runtimes of the host check this one's health.
+    pub const HEALTH_SUFFIX: &str = ".health";
 
     /// Converts the flags to command-line arguments.
     #[must_use]

@@ -1,24 +1,26 @@
 //! One client of a load. It opens connections, and keeps one if the load says so. It never repeats a request that the
 //! server may have processed.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::anyhow;
-use squall_platform::net::TcpStream;
+use squall_platform::net::{TcpSocket, TcpStream};
 use squall_platform::time::Instant;
 use squall_server::links::LinkStream;
-use squall_server::ports;
+use squall_server::{announcement, ports};
 
 use super::connection::{Connection, ExchangeError};
 use super::destination::{Destination, Route};
-use super::judge::{Attempt, End, RequestError, judge};
+use super::judge::{Attempt, End, RequestError, judge, pod_of};
 use super::plan::Plan;
 use super::spec::{Connections, RequestSpec};
 
 /// How often a request that the server did not process is sent again on a new connection.
 const MAX_RESENDS: usize = 3;
+/// The time after which a client tries again to open a connection whose packets are dropped.
+const RETRANSMISSION: Duration = Duration::from_secs(1);
 
 /// A client that sends one request at a time.
 pub struct Client {
@@ -26,6 +28,10 @@ pub struct Client {
     kept: Option<Connection>,
     /// The local and remote address of the latest connection.
     addresses: OnceLock<(SocketAddr, SocketAddr)>,
+    /// The pod that the proxy of a Service has announced for the latest connection.
+    announced: Option<IpAddr>,
+    /// The NetworkPolicy that keeps the latest connection from being established.
+    blocked_by: Option<String>,
     /// The pod that responded on the kept connection, if it said its name.
     pod_name: Option<String>,
     cache: AddressCache,
@@ -43,20 +49,32 @@ struct AddressCache {
 impl Destination {
     /// Sends one request on a new connection. Any status other than 2xx is an error.
     pub async fn get(&self) -> Result<String, RequestError> {
-        Client::new(Arc::new(Plan::new(self.clone(), RequestSpec::default()))).send().await
+        self.get_with_pod().await.0
+    }
+
+    /// Like [`Self::get`], but also returns the address of the pod that got the request, if it is known.
+    pub async fn get_with_pod(&self) -> (Result<String, RequestError>, Option<IpAddr>) {
+        Client::new(Arc::new(Plan::new(self.clone(), RequestSpec::default()))).send_with_pod().await
     }
 }
 
 impl Client {
     /// Creates a client without a connection.
     pub fn new(plan: Arc<Plan>) -> Self {
-        Self { plan, kept: None, addresses: OnceLock::new(), pod_name: None, cache: AddressCache::default() }
+        let (addresses, cache) = (OnceLock::new(), AddressCache::default());
+        Self { plan, kept: None, addresses, announced: None, blocked_by: None, pod_name: None, cache }
     }
 
     /// Sends one request, and returns the text of a healthy response.
+    #[cfg(test)]
     pub async fn send(&mut self) -> Result<String, RequestError> {
+        self.send_with_pod().await.0
+    }
+
+    /// Sends one request. Returns the text of a healthy response, and the pod that got the request.
+    pub async fn send_with_pod(&mut self) -> (Result<String, RequestError>, Option<IpAddr>) {
         let attempt = self.attempt().await;
-        judge(&self.plan, &attempt)
+        (judge(&self.plan, &attempt), pod_of(&self.plan, &attempt))
     }
 
     /// Sends one request, and returns what happened without judging it.
@@ -67,10 +85,10 @@ impl Client {
         attempt.end = match result {
             Ok(Ok(())) => End::Complete,
             Ok(Err(error)) => End::Broken(format!("{error:#}")),
-            Err(_) => End::TimedOut,
+            Err(_) => self.blocked_by.take().map_or(End::TimedOut, End::Blocked),
         };
         attempt.duration = start.elapsed();
-        attempt.connection = self.addresses.get().copied();
+        (attempt.connection, attempt.announced) = (self.addresses.get().copied(), self.announced);
         if self.kept.is_none() {
             attempt.earlier_pod = self.pod_name.take();
         } else if !attempt.is_reused && !matches!(self.plan.to.route, Route::Edge { .. }) {
@@ -108,9 +126,10 @@ impl Client {
 
     /// Opens a TCP connection to the destination.
     pub(super) async fn connect(&mut self) -> anyhow::Result<LinkStream> {
-        self.pod_name = None;
+        (self.pod_name, self.announced) = (None, None);
         self.addresses.take();
         let candidates = match (&self.plan.to.route, self.plan.lookup_interval()) {
+            (Route::Service(address), _) => return self.connect_to_service(*address).await,
             (Route::Single(resolve), _) => resolve().into_iter().collect(),
             (Route::Edge { address, .. }, _) => vec![*address],
             (Route::Headless { resolve, .. }, None) => fastrand::choice(resolve()).into_iter().collect(),
@@ -119,8 +138,10 @@ impl Client {
         let mut last_error = None;
         for address in candidates {
             self.addresses.take();
-            // Nodes record failed connections by the local address, so it later identifies the pod that received this
-            // one.
+            if matches!(self.plan.to.route, Route::Headless { .. }) {
+                self.wait_until_allowed(address).await;
+            }
+            // An edge knows the pod of a connection by its local address.
             let addresses = &self.addresses;
             let on_local_address = |local| {
                 addresses.get_or_init(|| (local, address));
@@ -138,6 +159,30 @@ impl Client {
             }
         }
         Err(last_error.map_or_else(|| anyhow!("{} has no address", self.plan.to.host), anyhow::Error::new))
+    }
+
+    async fn connect_to_service(&mut self, service: SocketAddr) -> anyhow::Result<LinkStream> {
+        let connect = async |address| TcpSocket::bind(announcement::source())?.connect(address).await;
+        let mut socket = ports::connect_with(service, connect).await?;
+        // The request must not wait for the acknowledgement of the confirmation.
+        socket.set_nodelay(true)?;
+        let local = socket.local_addr()?;
+        self.addresses.get_or_init(|| (local, service));
+        let pod = announcement::receive(&mut socket).await?;
+        self.announced = Some(pod.ip());
+        self.wait_until_allowed(pod).await;
+        announcement::confirm(&mut socket).await?;
+        Ok(socket.into())
+    }
+
+    async fn wait_until_allowed(&mut self, pod: SocketAddr) {
+        loop {
+            self.blocked_by = self.plan.to.pods.as_ref().and_then(|pods| pods.blocking_policy(pod));
+            if self.blocked_by.is_none() {
+                return;
+            }
+            tokio::time::sleep(RETRANSMISSION).await;
+        }
     }
 }
 

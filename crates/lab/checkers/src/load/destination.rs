@@ -10,6 +10,16 @@ pub struct Destination {
     pub(super) route: Route,
     pub(super) host: String,
     pub(super) path: String,
+    pub(crate) pods: Option<Arc<dyn Pods>>,
+}
+
+/// What a client knows about the pods behind its destination.
+pub trait Pods: Send + Sync {
+    /// Returns the version of the pod at an address, unless the pod is not known yet.
+    fn version(&self, pod: IpAddr) -> Option<String>;
+
+    /// Returns the name of a NetworkPolicy that blocks a new connection to a pod.
+    fn blocking_policy(&self, pod: SocketAddr) -> Option<String>;
 }
 
 /// How a client finds the address to connect to.
@@ -17,6 +27,8 @@ pub struct Destination {
 pub enum Route {
     /// The name has at most one address.
     Single(Arc<dyn Fn() -> Option<SocketAddr> + Send + Sync>),
+    /// The address is that of a Service, whose proxy announces the pod of each connection.
+    Service(SocketAddr),
     /// The name has the addresses of all ready pods.
     Headless {
         resolve: Arc<dyn Fn() -> Vec<SocketAddr> + Send + Sync>,
@@ -43,6 +55,12 @@ impl Destination {
         Self::with_route(Route::Single(Arc::new(resolve)), host, path)
     }
 
+    /// Creates a destination for the cluster IP or a node port of a Service.
+    #[must_use]
+    pub fn service(address: SocketAddr, host: &str, path: &str) -> Self {
+        Self::with_route(Route::Service(address), host, path)
+    }
+
     /// Creates a destination for a headless Service. Each connection goes to a random address from `resolve`. A kept
     /// gRPC client keeps the addresses instead, and calls `resolve` at most once per `lookup_interval`.
     pub fn headless(
@@ -65,8 +83,14 @@ impl Destination {
         Self::with_route(Route::Edge { address, pod_of: Arc::new(pod_of) }, host, path)
     }
 
+    /// Makes the clients obey NetworkPolicies, and count each response for the version of its pod.
+    #[must_use]
+    pub fn with_pods(self, pods: Arc<dyn Pods>) -> Self {
+        Self { pods: Some(pods), ..self }
+    }
+
     fn with_route(route: Route, host: &str, path: &str) -> Self {
-        Self { route, host: host.to_owned(), path: path.to_owned() }
+        Self { route, host: host.to_owned(), path: path.to_owned(), pods: None }
     }
 }
 

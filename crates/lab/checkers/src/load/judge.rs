@@ -26,14 +26,10 @@ const SIMULATED_RACE_WINDOW: Duration = Duration::from_millis(10);
 #[derive(Debug, Clone, Default, thiserror::Error)]
 #[error("{message}")]
 pub struct RequestError {
-    /// The local and remote address of the connection, or `None` if no connection was established.
-    pub connection: Option<(SocketAddr, SocketAddr)>,
     /// How the request failed.
     pub mode: FailureMode,
     /// The error that the client saw.
     pub message: String,
-    /// The pod that an edge sent the request to.
-    pub pod_ip: Option<IpAddr>,
     /// The container that another container of its pod could not reach.
     pub container: Option<Box<str>>,
 }
@@ -46,6 +42,8 @@ pub struct Attempt {
     pub duration: Duration,
     /// The local and remote address of the connection.
     pub connection: Option<(SocketAddr, SocketAddr)>,
+    /// The pod that the proxy of a Service has announced.
+    pub announced: Option<IpAddr>,
     /// Whether an earlier request has used the connection.
     pub is_reused: bool,
     /// The pod that responded to an earlier request on the connection.
@@ -62,28 +60,27 @@ pub enum End {
     Broken(String),
     /// The time limit expired.
     TimedOut,
+    /// The time limit expired while this NetworkPolicy blocked the connection.
+    Blocked(String),
 }
 
 /// Returns the text of a healthy response, or else the error.
-#[expect(clippy::result_large_err, reason = "the caller stores the error as it is")]
 pub fn judge(plan: &Plan, attempt: &Attempt) -> Result<String, RequestError> {
     let response = &attempt.response;
     let Some((mode, message)) = failure(plan, attempt) else { return Ok(response.text()) };
-    let (mode, forwarded_to) = match (&plan.to.route, attempt.connection) {
-        (Route::Edge { pod_of, .. }, Some((local, _))) => match pod_of(local) {
-            // A TCP edge has no headers. It resets the connection if it has no pod for it.
-            None if mode == FailureMode::ConnectionError && response.status.is_none() => (FailureMode::NoTarget, None),
-            pod => (mode, pod),
-        },
-        _ => (mode, None),
-    };
-    Err(RequestError {
-        connection: attempt.connection,
-        mode,
-        message,
-        pod_ip: response.header(EDGE_POD).and_then(|ip| ip.parse().ok()).or(forwarded_to),
-        container: response.header(FAILED_CONTAINER).map(Box::from),
-    })
+    // A TCP edge has no headers. It resets the connection if it has no pod for it.
+    let is_reset = mode == FailureMode::ConnectionError && response.status.is_none();
+    let has_no_target = matches!((&plan.to.route, attempt.connection), (Route::Edge { pod_of, .. }, Some((local, _))) if pod_of(local).is_none());
+    let mode = if is_reset && has_no_target { FailureMode::NoTarget } else { mode };
+    Err(RequestError { mode, message, container: response.header(FAILED_CONTAINER).map(Box::from) })
+}
+
+/// Returns the pod that got a request. If no proxy has named one, that is the address that the client connected to.
+pub fn pod_of(plan: &Plan, attempt: &Attempt) -> Option<IpAddr> {
+    let (local, remote) = attempt.connection?;
+    let forwarded = || if let Route::Edge { pod_of, .. } = &plan.to.route { pod_of(local) } else { None };
+    let named = attempt.response.header(EDGE_POD).and_then(|ip| ip.parse().ok());
+    Some(named.or(attempt.announced).or_else(forwarded).unwrap_or(remote.ip()))
 }
 
 /// Returns the status that the app itself gave: the gRPC status for gRPC, and else the HTTP status.
@@ -109,6 +106,10 @@ fn failure(plan: &Plan, attempt: &Attempt) -> Option<(FailureMode, String)> {
     let is_ended_by_client = match end {
         End::TimedOut => spec.stream && spec.hold.is_none() && response.status.is_some(),
         End::Complete => plan.reads_first_data_only && response.has_data(),
+        End::Blocked(policy) => {
+            let message = format!("no connection within {:?}", spec.time_limit());
+            return Some((FailureMode::Blocked { policy: policy.clone() }, message));
+        }
         End::Broken(error) => return Some((broken_mode(plan, attempt), error.clone())),
     };
     if *end == End::TimedOut && !is_ended_by_client {

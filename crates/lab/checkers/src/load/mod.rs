@@ -21,7 +21,7 @@ mod validation;
 mod warm_up;
 
 pub(crate) use client::Client;
-pub use destination::Destination;
+pub use destination::{Destination, Pods};
 pub use judge::RequestError;
 pub use plan::Plan;
 pub use spec::{Connections, DEFAULT_TIMEOUT, Protocol, RequestSpec, Status};

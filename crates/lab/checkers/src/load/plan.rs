@@ -9,7 +9,7 @@ use super::spec::{Connections, Protocol, RequestSpec, Status};
 
 /// The requests of a load, ready to be sent.
 pub struct Plan {
-    pub(super) to: Destination,
+    pub(crate) to: Destination,
     pub(super) spec: RequestSpec,
     /// The request, or why it is invalid.
     pub(super) message: Result<Message, String>,

@@ -213,8 +213,8 @@ fn error_headers_name_the_failure() {
     const CONTAINER: &str = "HTTP/1.1 502 X\r\nsquall-failed-container: db\r\n\r\nThis is pod a.";
     simulate(async {
         let spec = || RequestSpec { status: Status::Codes(vec![404, 502]), ..RequestSpec::default() };
-        let error = client(scripted(&[REFUSED], SECOND).0, spec()).send().await.unwrap_err();
-        assert_eq!((error.mode, error.pod_ip), (FailureMode::ConnectionError, Some([127, 1, 0, 2].into())));
+        let (response, pod) = client(scripted(&[REFUSED], SECOND).0, spec()).send_with_pod().await;
+        assert_eq!((response.unwrap_err().mode, pod), (FailureMode::ConnectionError, Some([127, 1, 0, 2].into())));
         let error = client(scripted(&[NO_ROUTE], SECOND).0, spec()).send().await.unwrap_err();
         assert_eq!(error.mode, FailureMode::EdgeRejected { reason: "no-route".to_owned() });
         let error = client(scripted(&[CONTAINER], SECOND).0, spec()).send().await.unwrap_err();

@@ -31,14 +31,19 @@ impl FaultKind for Hang {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        let description = "the runtime hangs".to_owned();
-        let what = Payload::Pods(PodFault { description, effect: PodEffect::Hang.into(), ..PodFault::default() });
-        Injector::InProcess(InProcessFault { victim: &self.victim, what, unit: UNIT, survival: Survival::MustSurvive })
+        injector(&self.victim, PodEffect::Hang)
     }
 
     fn generate(random: &mut Rng) -> Self {
         Self { victim: Victim::Node(random.usize(..3)) }
     }
+}
+
+/// Returns the injector that keeps the kubelet of `victim` from using its runtime.
+pub fn injector(victim: &Victim, effect: PodEffect) -> Injector<'_> {
+    let description = if effect == PodEffect::Hang { "the runtime hangs" } else { "the runtime is down" }.to_owned();
+    let what = Payload::Pods(PodFault { description, effect: effect.into(), ..PodFault::default() });
+    Injector::InProcess(InProcessFault { victim, what, unit: UNIT, survival: Survival::MustSurvive })
 }
 
 impl Display for Hang {

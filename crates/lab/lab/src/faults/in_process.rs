@@ -33,6 +33,26 @@ pub struct InProcessFault<'a> {
     pub survival: Survival,
 }
 
+impl InProcessFault<'_> {
+    /// Returns the members that the fault is sent to. The kubelet stands for a runtime that is stopped alone.
+    pub async fn members(&self, context: &FaultContext<'_>) -> anyhow::Result<Vec<MemberName>> {
+        let members = context.members(self.victim).await?;
+        let Some(runtime) = self.stopped_runtime() else { return Ok(members) };
+        let kubelet = MemberName { role: Role::Kubelet, ..runtime };
+        ensure!(
+            context.cluster.lock().await.state(kubelet).0 == ProcessState::Running,
+            NotRunning(format!("{kubelet}, without which {runtime} cannot be stopped apart from its containers,"))
+        );
+        Ok(vec![kubelet])
+    }
+
+    /// Returns the runtime for whose signal this fault stands, if it does.
+    #[must_use]
+    pub fn stopped_runtime(&self) -> Option<MemberName> {
+        self.victim.lone_runtime().filter(|_| matches!(self.what, Payload::Pods(_)))
+    }
+}
+
 /// Whether a member must survive a fault or may exit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survival {
@@ -52,6 +72,8 @@ pub struct Injections {
     pub unit: Option<&'static str>,
     /// Whether healing may have to restart members.
     pub may_exit: bool,
+    /// Whether the fault stands for a signal to a runtime.
+    pub stops_runtime: bool,
     /// How the fault affects requests to Services.
     pub harm: Harm,
     /// Whether the fault is on links that clients depend on.
@@ -88,14 +110,21 @@ pub struct Injection {
 /// Injects the fault into each member. If one injection fails, the earlier injections are healed.
 pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultContext<'_>) -> anyhow::Result<Injections> {
     let InProcessFault { victim, what, unit, survival } = fault;
-    let members = context.members(victim).await?;
+    let members = fault.members(context).await?;
     let harm = match what {
         Payload::Process(What::Watch(watch)) => watch_harm(watch, &members),
         Payload::Process(_) | Payload::Pods(_) => Harm::ControlPlane,
     };
     let may_exit = *survival == Survival::MayExit;
-    let mut injections =
-        Injections { since: Instant::now(), all: Vec::new(), unit: Some(unit), may_exit, harm, affects_clients: false };
+    let mut injections = Injections {
+        since: Instant::now(),
+        all: Vec::new(),
+        unit: Some(unit),
+        may_exit,
+        stops_runtime: fault.stopped_runtime().is_some(),
+        harm,
+        affects_clients: false,
+    };
     let members = members.into_iter().filter(|member| member.role != Role::Runtime);
     for member in members.flat_map(|member| carriers(member, what)) {
         let fault_client = context.cluster.lock().await.fault_client(member)?;
@@ -104,7 +133,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
                 if may_exit {
                     context.holds.add(Held::Member(member, None));
                 }
-                let victim = member.to_string();
+                let victim = fault.stopped_runtime().unwrap_or(member).to_string();
                 injections.all.push(Injection {
                     holder: Holder::Process(fault_client),
                     name: name.to_owned(),
@@ -193,7 +222,8 @@ pub async fn heal(
                 (false, format!("no receipt: {error:#}"))
             }
         };
-        effects.push(had_effect);
+        // As with any other member, it is enough that a runtime was stopped.
+        effects.push(had_effect || injections.stops_runtime);
         texts.push(format!("{}: {text}", injection.target));
     }
     Ok(Receipt { took_effect: took_effect(&effects), failed, text: texts.join("; ") })

@@ -3,7 +3,7 @@
 use std::fmt::Display;
 
 use fastrand::Rng;
-use squall_server::faults::{LinkFault, What};
+use squall_server::faults::{LinkFault, PodEffect, What};
 
 use super::api::ApiFault;
 use super::in_process::InProcessFault;
@@ -93,6 +93,11 @@ impl Target {
         action: PodAction,
     ) -> Injector<'_> {
         match self {
+            // Containers outlive their runtime. Here they share its process, so only its API is stopped.
+            Self::Members(victim) if victim.lone_runtime().is_some() => {
+                let is_frozen = matches!(action, PodAction::Freeze);
+                super::hang::injector(victim, if is_frozen { PodEffect::Hang } else { PodEffect::RuntimeDown })
+            }
             Self::Members(victim) => Injector::Process(signal, victim),
             Self::Command(name) => Injector::Command(command_signal, Some(name)),
             Self::Client => Injector::Command(command_signal, None),

@@ -63,6 +63,7 @@ pub async fn inject(
     let text = |end: Option<End>| end.map(|end| end.to_string()).unwrap_or_default();
     let links = pairs(&senders, &receivers);
     let mut injections = Injections {
+        stops_runtime: false,
         harm: link_harm(link, &links, &members),
         since: Instant::now(),
         all: Vec::new(),

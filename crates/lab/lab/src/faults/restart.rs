@@ -30,6 +30,15 @@ const SIGNAL: Signal = Signal {
     heal: |_, _| Ok(()),
 };
 
+/// Containers outlive their runtime, whose restart is too short for a kubelet to report. Here they share its process.
+const OF_LONE_RUNTIME: Signal = Signal {
+    effect: "restarted, while its containers kept running",
+    harm: |_| Harm::ControlPlane,
+    send: |_, _| Vec::new(),
+    has_taken_effect: |_, _, _| true,
+    ..SIGNAL
+};
+
 impl FaultKind for Restart {
     const FORM: &'static str = "VICTIM";
     const EFFECT: &'static str = "Stop a process gracefully (SIGTERM) and restart it immediately";
@@ -37,7 +46,7 @@ impl FaultKind for Restart {
     const WEIGHT: u32 = 1;
 
     fn injector(&self) -> Injector<'_> {
-        Injector::Process(&SIGNAL, &self.victim)
+        Injector::Process(if self.victim.lone_runtime().is_some() { &OF_LONE_RUNTIME } else { &SIGNAL }, &self.victim)
     }
 
     fn generate(random: &mut Rng) -> Self {

@@ -52,6 +52,12 @@ const KEYWORDS: [(&str, Victim); 10] = [
 ];
 
 impl Victim {
+    /// Returns the runtime that the victim names, if it names one without the rest of its node.
+    #[must_use]
+    pub fn lone_runtime(&self) -> Option<MemberName> {
+        if let Self::Member(member) = self { Some(*member).filter(|it| it.role == Role::Runtime) } else { None }
+    }
+
     /// Returns the roles of the selected members.
     fn roles(&self) -> &'static [Role] {
         match self {

@@ -22,7 +22,6 @@ use super::failed_start::{self, FailedStart};
 use super::faults::{self, Directive};
 use super::launcher::Launcher;
 use super::load::{self, StoppedLoad};
-use super::losses::LostConnections;
 use super::promotion::promote_pauses;
 use super::record::summarize_requests;
 use super::state::Runner;
@@ -366,13 +365,13 @@ impl ArmRunner {
     }
 
     /// Stops the background commands, and returns the arm's record. The load must have been stopped.
-    pub fn finish(self, expected: Vec<ExpectationResult>, losses: &LostConnections) -> ArmRecord {
+    pub fn finish(self, expected: Vec<ExpectationResult>) -> ArmRecord {
         for (name, end) in self.state.commands.exited() {
             self.state.note(format!("{name} {end}"));
         }
         let clients_may_fail = self.arm.clients_may_fail;
         let StoppedLoad { tally, requests, to } = self.stopped_load.unwrap_or_default();
-        let requests = summarize_requests(tally, requests, self.state.runner.start, losses);
+        let requests = summarize_requests(tally, requests, self.state.runner.start);
         ArmRecord {
             name: self.state.name.clone(),
             namespace: self.arm.namespace.clone(),

@@ -8,14 +8,12 @@ use anyhow::Context;
 use futures_util::future::join_all;
 use squall_api::core::v1::Namespace;
 use squall_client::{Api, Client, Reason};
-use squall_cluster::LOSSES;
 use squall_referee::evidence::ArmRecord;
 use tokio_util::sync::CancellationToken;
 
 use super::arm::ArmRunner;
 use super::arm_state::{TimeLimitExceeded, UserActivity};
 use super::faults::Directive;
-use super::losses::LostConnections;
 use super::protocol::Ending;
 use super::state::Runner;
 use crate::scenario::{Arm, Scenario};
@@ -45,7 +43,7 @@ impl Arms {
     pub async fn finish(mut self, scenario: &Scenario, cancel: &CancellationToken) -> anyhow::Result<Vec<ArmRecord>> {
         self.prepare(scenario).await?;
         let ended = self.run_until(scenario, Ending::Finish, cancel).await;
-        let Self { runner, mut arms } = self;
+        let Self { mut arms, .. } = self;
         // Heal every fault, whatever the result of the steps. A fault with a fixed duration first stays active for that
         // duration, unless the run timed out.
         let directive = if ended.is_err() { Directive::Heal } else { Directive::StepsFinished };
@@ -65,8 +63,7 @@ impl Arms {
         for arm in &mut arms {
             arm.conclude(scenario.settle).await?;
         }
-        let losses = LostConnections::read(&runner.cluster.lock().await.dir().join(LOSSES));
-        Ok(arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected, &losses)).collect())
+        Ok(arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected)).collect())
     }
 
     /// Gives each arm its steps, and creates the arms that are new.

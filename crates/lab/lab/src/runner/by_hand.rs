@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use squall_checkers::agreement::{Comparison, compare_members};
 use squall_checkers::journal_files::{self, Coverage, Visitor};
-use squall_cluster::{Cluster, MULTI_NODE, ProcessState, Role, TimingProfile, own_name};
+use squall_cluster::{Cluster, MULTI_NODE, ProcessState, Recovery, Role, TimingProfile, own_name};
 use squall_collections::Order;
 use squall_referee::evidence::{ArmRecord, CheckerResults, LeaderTerm};
 use squall_referee::history::{Author, Change, ChangeType, History, Subject, World};
@@ -75,7 +75,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         faults: &faults,
         faults_may_miss: true,
         is_settled,
-        is_fenced: cluster.recovery().is_default(),
+        is_fenced: cluster.recovery() == Recovery::Squall,
         agreed: Ok(agreed.clone().unwrap_or_default()),
         checked: Ok(CheckerResults::default()),
         recorded: Ok(Review { judgement, dips, end, history }),

@@ -105,7 +105,7 @@ fn destination(state: &ArmState, load: &Load, service: &Service, frontend: Front
         return Destination::behind_edge(edge.address(), move |client| edge.pod_of(client), &host, &load.path);
     }
     match frontend {
-        Frontend::Cluster(address) => Destination::new(move || Some(address), &host, &load.path),
+        Frontend::Cluster(address) => Destination::service(address, &host, &load.path),
         Frontend::Endpoints(port) => {
             let reader = state.runner.state_reader.clone();
             let namespace = state.namespace.clone();

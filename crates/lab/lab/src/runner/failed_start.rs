@@ -11,7 +11,7 @@ use squall_platform::is_simulated;
 use squall_referee::history::{Subject, World};
 
 use super::arm_state::ArmState;
-use super::losses::ProgramLog;
+use super::program_logs::ProgramLog;
 
 /// The number of failed runs that a program gets in any case.
 const TOLERATED_RUNS: i32 = 1;

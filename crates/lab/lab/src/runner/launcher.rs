@@ -42,14 +42,19 @@ impl Launcher {
         Self { state, count: 0, workspace: None }
     }
 
+    /// Adds the arm's namespace to a command. The words after `--` belong to a container.
+    fn in_namespace(&self, mut words: Vec<String>) -> Vec<String> {
+        let end = words.iter().position(|word| word == "--").unwrap_or(words.len());
+        words.splice(end..end, ["--namespace".to_owned(), self.state.namespace.clone()]);
+        words
+    }
+
     /// Runs a `squall` command, and waits for it unless it runs in the background.
     pub async fn run_ctl(&mut self, step: &Ctl) -> anyhow::Result<()> {
         let Ctl { args, background, exit } = step;
         self.count += 1;
         let runner = &self.state.runner;
-        let mut full_args = args.clone();
-        full_args.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
-        let command = self.client_command(None, full_args);
+        let command = self.client_command(None, self.in_namespace(args.clone()));
         let process = runner.cluster.lock().await.start_client(&command)?;
         let line = format!("$ {}", step.command_line());
         let kind = NoteKind::CommandStarted { args: args.clone() };
@@ -68,7 +73,7 @@ impl Launcher {
         let process = {
             let cluster = self.state.runner.cluster.lock().await;
             let mut command = self.apply_command(step, &cluster)?;
-            command.words.extend(["--namespace".to_owned(), self.state.namespace.clone()]);
+            command.words = self.in_namespace(command.words);
             cluster.start_client(&command)?
         };
         let line = format!("$ {}", Step::Apply(step.clone()));

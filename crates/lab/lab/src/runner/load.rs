@@ -10,6 +10,7 @@ use squall_referee::evidence::{LoadRecord, Routing};
 use squall_referee::history::World;
 
 use super::arm_state::{ArmState, TimeLimitExceeded};
+use super::backends::Backends;
 use super::destination::{self, ResolvedService};
 use super::record::NoteKind;
 use crate::scenario::{Connections, Load, StartLoad};
@@ -41,6 +42,7 @@ pub async fn start(state: &ArmState, StartLoad { load, within }: &StartLoad) -> 
         return Err(TimeLimitExceeded { text, limit: *within }.into());
     };
     let ResolvedService { service, port, to } = found?;
+    let to = to.with_pods(Backends::start(&state.runner.client, state.runner.state_reader.clone(), *within).await);
     // Ignore the timeout: a scenario may be about requests that keep failing.
     drop(tokio::time::timeout(state.runner.scaled(WARM_UP_TIMEOUT), settle(state, &mut warm_up, &to)).await);
 

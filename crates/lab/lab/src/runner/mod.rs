@@ -17,7 +17,7 @@
 //!   necessary, and `edges` runs the ingress controllers and load balancers that they pass.
 //! - `leaders` records who the leaders are over time.
 //! - `cpu` measures CPU contention.
-//! - `losses` finds the pods that failed requests.
+//! - `backends` knows the pods that get requests, and `program_logs` what their programs have printed.
 //! - `view` provides live snapshots of the run, and [`timeline`] its pod counts over time.
 //! - `blocked` detects a rollout that cannot finish, and `failed_start` a real program that cannot start.
 //! - `promotion` ends the pauses of an Argo Rollout.
@@ -30,7 +30,9 @@ mod application;
 mod arm;
 mod arm_state;
 mod arms;
+mod backends;
 mod barriers;
+mod blind_spots;
 mod blocked;
 mod branching;
 pub mod by_hand;
@@ -50,10 +52,10 @@ mod ingress;
 mod launcher;
 mod leaders;
 mod load;
-mod losses;
 pub mod measurement;
 mod nodes;
 mod options;
+mod program_logs;
 mod promotion;
 pub(crate) mod protocol;
 mod record;
@@ -70,13 +72,13 @@ mod zombies;
 pub use branching::{Checkpoints, Stage};
 pub use client::{Attempt, ClientFailure, ClientRecord};
 pub use cpu::Starved;
-pub use losses::{ProgramLine, ProgramLog};
 pub use options::{Backend, ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
+pub use program_logs::{ProgramLine, ProgramLog};
 pub use record::{Note, NoteKind, Record};
 pub use run::run;
 pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
-pub use view::{VersionPods, View};
+pub use view::{VersionPods, View, version_of};
 pub use workspace::copy_directory;
 pub(crate) use writes::stop_at;
 pub use writes::{Write, Writer};

@@ -11,8 +11,8 @@ use std::path::PathBuf;
 use squall_cluster::{ProcessImages, TimingProfile};
 
 use super::client::{Attempt, ClientFailure, ClientRecord};
-use super::losses::{ProgramLine, ProgramLog};
 use super::options::Backend;
+use super::program_logs::{ProgramLine, ProgramLog};
 use super::record::{Note, NoteKind, Record};
 use super::timeline::{Mark, Point, Timeline};
 use super::view::{VersionPods, View};

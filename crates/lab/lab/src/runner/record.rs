@@ -9,14 +9,14 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use squall_platform::time::Instant;
 
-use squall_checkers::traffic::{Request, Tally, version_of};
+use squall_checkers::traffic::{Request, Tally};
 use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, LeaderTerm, Requests, TimedRequest};
 use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
 use super::client::ClientRecord;
-use super::losses::{LostConnections, ProgramLog};
 use super::options::Backend;
+use super::program_logs::ProgramLog;
 use super::timeline::Timeline;
 use super::writes::Write;
 use crate::wire::Wire;
@@ -159,7 +159,7 @@ impl Record {
 /// Summarizes the requests of a `load` step, with times relative to `start`. The causes of failures are filled in
 /// later, when the run is judged.
 #[must_use]
-pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losses: &LostConnections) -> Requests {
+pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant) -> Requests {
     let succeeded = all.iter().filter(|request| request.response.is_ok());
     let mut times: Vec<Duration> = succeeded.map(|request| request.duration).collect();
     times.sort_unstable();
@@ -174,7 +174,7 @@ pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losse
             duration: request.duration,
             error: error.message.clone(),
             mode: error.mode.clone(),
-            pod_ip: losses.pod(request),
+            pod_ip: request.pod,
             container: error.container.as_deref().map(str::to_owned),
             ..FailedRequest::default()
         })
@@ -182,7 +182,7 @@ pub fn summarize_requests(tally: Tally, all: Vec<Request>, start: Instant, losse
     let timed = |request: Request| TimedRequest {
         at: request.at.saturating_duration_since(start),
         duration: request.duration,
-        version: request.response.ok().map(|response| version_of(&response).to_owned()),
+        version: request.response.ok(),
     };
     Requests {
         slowest_ms: milliseconds(times.last().copied().unwrap_or_default()),

@@ -16,18 +16,18 @@ use squall_platform::time::Instant;
 use squall_referee::evidence::{ArmRecord, CheckerResults, CpuSample, LeaderTerm, Problem};
 use squall_referee::history::{History, Subject, World};
 use squall_referee::invariants::{daemon_nodes, owners};
-use squall_referee::verdict::{self, Evidence, Review};
+use squall_referee::verdict::{self, Evidence, Outcome, Reason, Review};
 use squall_server::{direct, lean};
 use tokio_util::sync::CancellationToken;
 
 use super::arm_state::TimeLimitExceeded;
 use super::arms::{Arms, with_timeout};
 use super::leaders::LeaderRecorder;
-use super::losses::ProgramLog;
 use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
+use super::program_logs::ProgramLog;
 use super::record::Record;
 use super::state::{Observer, Runner};
-use super::{cpu, differences, leaders, simulation, zombies};
+use super::{blind_spots, cpu, differences, leaders, simulation, zombies};
 use crate::scenario::Scenario;
 
 /// The directory of the cluster, within that of the run.
@@ -90,7 +90,7 @@ impl StartedRun {
         let mut observed = observe(self, scenario, options).await?;
         let (notes, faults) = runner.take_records();
         let unexpected_exit = runner.cluster.lock().await.first_failure();
-        let (verdict, history) = verdict::compute_verdict(Evidence {
+        let (mut verdict, history) = verdict::compute_verdict(Evidence {
             arms: &mut observed.arms,
             faults: &faults,
             faults_may_miss: scenario.faults_may_miss,
@@ -104,11 +104,14 @@ impl StartedRun {
             terms: &observed.terms,
             cpu: &observed.cpu,
         });
+        let blind_spots = blind_spots::touched(scenario, &observed.arms, &faults, &history);
+        let doubt = |text: &String| Reason { outcome: Outcome::Inconclusive, text: text.clone() };
+        verdict.add_reasons(blind_spots.iter().map(doubt).collect());
         Ok(Record {
             timelines: BTreeMap::new(),
             journal: None,
             writes: std::mem::take(&mut runner.writes.lock()),
-            differences: differences::touched(&history, &faults, scenario.cluster.recovery),
+            differences: [differences::touched(&history, &faults, scenario.cluster.recovery), blind_spots].concat(),
             application: runner.application.get().cloned(),
             client: runner.client_record.lock().take(),
             scenario: scenario.name.clone(),

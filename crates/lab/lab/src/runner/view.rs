@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use squall_api::core::v1::Pod;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::names::image::NameParts;
 use squall_referee::history::World;
@@ -30,13 +31,16 @@ pub struct View {
     pub failed: usize,
 }
 
-/// Counts pods by the tag of their first image.
+/// Returns the tag of a pod's first image.
+pub fn version_of(pod: &Pod) -> &str {
+    NameParts::split(pod.spec.containers.first().map_or("", |container| container.image.as_str())).version()
+}
+
+/// Counts pods by their versions.
 pub fn pods_by_version(world: &World) -> BTreeMap<String, VersionPods> {
     let mut pods: BTreeMap<String, VersionPods> = BTreeMap::new();
     for pod in world.pods().filter(|pod| is_pod_active(pod)) {
-        let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
-        let version = NameParts::split(image).version();
-        let counts = pods.entry(version.to_owned()).or_default();
+        let counts = pods.entry(version_of(pod).to_owned()).or_default();
         counts.active += 1;
         counts.ready += usize::from(is_pod_ready(pod));
     }

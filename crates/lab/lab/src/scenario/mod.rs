@@ -128,7 +128,7 @@ pub struct ClusterConfig {
     /// Whether nodes apply endpoint changes late, as kube-proxy may. The delay is up to one second, scaled by the
     /// timing profile.
     pub late_services: bool,
-    /// How the members recover from faults: `squall`, or as in `kubernetes`.
+    /// How the members recover from faults: as in `kubernetes`, or with the sturdier mechanisms of `squall`.
     #[serde(skip_serializing_if = "Recovery::is_default")]
     #[schemars(schema_with = "recovery_schema")]
     pub recovery: Recovery,
@@ -145,7 +145,7 @@ pub struct ClusterConfig {
 }
 
 fn recovery_schema(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
-    schemars::json_schema!({"enum": [Recovery::Squall, Recovery::Kubernetes]})
+    schemars::json_schema!({"enum": [Recovery::Kubernetes, Recovery::Squall]})
 }
 
 impl Default for ClusterConfig {
@@ -157,7 +157,7 @@ impl Default for ClusterConfig {
             links: true,
             retry_backends: false,
             late_services: false,
-            recovery: Recovery::Squall,
+            recovery: Recovery::default(),
             lean: false,
             checkers: 0,
             readers: 2,
@@ -279,7 +279,9 @@ impl Scenario {
         // With only direct calls, the single apiserver of a lean cluster keeps no log, and so must not be killed.
         let may_kill = |victim: &Victim| !config.lean || config.apiservers > 1 || !victim.has_role(Role::Apiserver);
         let is_simple = |fault: &Fault| match fault {
-            Fault::Kill(_) => !fault.is_on_pods() && fault.victims().into_iter().all(may_kill),
+            Fault::Kill(_) => {
+                !fault.is_on_pods() && fault.victims().into_iter().all(|it| may_kill(it) && it.lone_runtime().is_none())
+            }
             Fault::Terminate(_) => fault.is_on_client(),
             other => matches!(other, Fault::LoseResponse(_)),
         };

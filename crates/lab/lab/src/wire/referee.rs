@@ -42,7 +42,7 @@ wire_struct! {
     Unfinished { namespace, workload, state, obstacle }
     Reason { outcome, text }
     Judgement { revisions, changes, invariants, violations }
-    ViolationRecord { revision, writer, at, invariant, message }
+    ViolationRecord { revision, writer, at, invariant, message, is_of_two_leaders }
     Dip { workload, from, to, fewest, required, attributed_to }
     Outage { arm, service, from, to, final_cause, attributed_to }
 }
@@ -79,6 +79,7 @@ wire_enum! {
         5 => ContainerError { pod },
         6 => NoTarget,
         7 => EdgeRejected { reason },
+        8 => Blocked { policy },
     }
     CauseKind {
         0 => ErrorResponse,
@@ -94,6 +95,7 @@ wire_enum! {
         10 => ContainerLate,
         11 => Unregistered,
         12 => EdgeRejected,
+        13 => Blocked,
     }
     Harm {
         0 => ControlPlane,

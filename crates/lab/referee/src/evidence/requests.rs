@@ -103,6 +103,11 @@ pub enum FailureMode {
         /// The name of the pod, if the response includes it.
         pod: Option<String>,
     },
+    /// A NetworkPolicy kept the client from connecting to the pod.
+    Blocked {
+        /// The name of the policy.
+        policy: String,
+    },
     /// The edge had no pod to send the request to.
     NoTarget,
     /// The edge rejected the request, or gave up on it.
@@ -141,6 +146,8 @@ pub enum CauseKind {
     Unregistered,
     /// The edge had no route, a NetworkPolicy blocked it, or the route's timeout expired.
     EdgeRejected,
+    /// A NetworkPolicy blocked a client that was allowed when the load started.
+    Blocked,
     /// No specific cause was found. The failure is attributed to the last user step, if any.
     #[default]
     Unknown,

@@ -118,6 +118,18 @@ impl World {
         Root { uid: &owner.uid, name: &owner.name }
     }
 
+    /// Returns the pod with this UID.
+    #[must_use]
+    pub fn pod(&self, uid: &str) -> Option<&Pod> {
+        self.pods.get(uid).map(Arc::as_ref)
+    }
+
+    /// Returns the namespace with this name.
+    #[must_use]
+    pub fn namespace(&self, name: &str) -> Option<&Namespace> {
+        self.namespaces.values().map(Arc::as_ref).find(|namespace| namespace.metadata.name == name)
+    }
+
     /// Returns the Deployment with this UID.
     #[must_use]
     pub fn deployment(&self, uid: &str) -> Option<&Deployment> {

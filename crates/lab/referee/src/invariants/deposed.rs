@@ -1,11 +1,11 @@
 //! An elected leader writes nothing after another leader has been elected.
 //!
-//! Requests from a deposed leader may arrive at any time, so the store must reject them (fencing).
+//! Requests from a deposed leader may arrive at any time, so this holds only if the store rejects them (fencing).
 
 use std::fmt::{self, Display};
 
 use serde::Serialize;
-use squall_api::author::{Author, Election, election, same_lease};
+use squall_api::author::{Author, Election, Shown, election, same_lease};
 use squall_api::coordination::v1::Lease;
 use squall_api::meta::parse_resource_version;
 
@@ -46,6 +46,38 @@ pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
     // For an election before the start, the revision of the Lease's last renewal is used.
     let renewed = |lease: &Lease| parse_resource_version(&lease.metadata.resource_version).unwrap_or(u64::MAX);
     Elections(start.leases().map(|lease| (renewed(lease), election(lease))).collect())
+}
+
+/// The latest writes of deposed leaders.
+#[derive(Default)]
+pub struct Writes {
+    /// The revision of the latest one.
+    pub latest: u64,
+    /// The same for each kind whose caches a leader reports.
+    by_kind: Shown,
+}
+
+impl Writes {
+    /// Records a write. Returns whether it is that of a deposed leader, or was planned without knowing of one.
+    pub fn explain(&mut self, write: &Write<'_>) -> bool {
+        let Shown { pods, replica_sets, deployments, replication_controllers, .. } = &mut self.by_kind;
+        if write.change.revision == self.latest {
+            match write.change.object {
+                Subject::Pod(_) => *pods = self.latest,
+                Subject::ReplicaSet(_) => *replica_sets = self.latest,
+                Subject::Deployment(_) => *deployments = self.latest,
+                Subject::ReplicationController(_) => *replication_controllers = self.latest,
+                _ => {}
+            }
+            return true;
+        }
+        write.author.and_then(|author| author.shown).is_some_and(|seen| {
+            seen.pods < *pods
+                || seen.replica_sets < *replica_sets
+                || seen.deployments < *deployments
+                || seen.replication_controllers < *replication_controllers
+        })
+    }
 }
 
 /// The latest election of each Lease, with its revision. An election stays even if its Lease is deleted.

@@ -16,8 +16,6 @@ pub struct StatefulSetLimits {
     max_unavailable: i64,
     /// Whether the pod management policy is `OrderedReady`.
     pub is_ordered: bool,
-    /// Whether the spec sets `maxUnavailable` explicitly.
-    has_limit: bool,
 }
 
 impl StatefulSetLimits {
@@ -27,19 +25,12 @@ impl StatefulSetLimits {
         let spec = &set.spec;
         let replicas = i64::from(spec.replicas.unwrap_or(1));
         let rolling = spec.update_strategy.rolling_update.clone().unwrap_or_default();
-        let has_limit = rolling.max_unavailable.is_some();
-        let configured = rolling.max_unavailable.map_or(1, |amount| {
-            let percent = amount.as_str().and_then(|text| text.trim_end_matches('%').parse::<i64>().ok());
-            // As in Kubernetes, a percentage rounds down, but at least one pod may be unavailable.
-            percent.map_or_else(|| i64::from(amount.as_int().unwrap_or(1)), |percent| replicas * percent / 100)
-        });
         Self {
             first: spec.ordinals.as_ref().map_or(0, |ordinals| i64::from(ordinals.start)),
             replicas,
             partition: i64::from(rolling.partition.unwrap_or(0)),
-            max_unavailable: if spec.update_strategy.r#type == "OnDelete" { 0 } else { configured.max(1) },
+            max_unavailable: i64::from(spec.update_strategy.r#type != "OnDelete"),
             is_ordered: spec.pod_management_policy != "Parallel",
-            has_limit,
         }
     }
 
@@ -57,11 +48,11 @@ impl StatefulSetLimits {
 
     /// Returns the lowest index that must be available when an update replaces the pod at `index`.
     ///
-    /// In Kubernetes, a `Parallel` StatefulSet without `maxUnavailable` waits only for the pods that it has already
-    /// replaced. Those are the pods above `index`.
+    /// In Kubernetes, a `Parallel` StatefulSet waits only for the pods that it has already replaced. Those are the pods above
+    /// `index`.
     #[must_use]
     pub fn first_required_index(&self, index: i64) -> i64 {
-        if self.is_ordered || self.has_limit { 0 } else { index }
+        if self.is_ordered { 0 } else { index }
     }
 
     /// Returns how many pods may be unavailable when an update replaces the pod at `index`.
@@ -85,21 +76,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn max_unavailable_is_at_least_one_and_zero_below_partition() {
-        let max_unavailable = |replicas, amount: Option<IntOrString>, strategy: &str| {
+    fn one_pod_may_be_unavailable_and_none_below_partition() {
+        let max_unavailable = |amount: Option<IntOrString>, strategy: &str| {
             let mut set = StatefulSet::default();
-            set.spec.replicas = Some(replicas);
+            set.spec.replicas = Some(9);
             strategy.clone_into(&mut set.spec.update_strategy.r#type);
             set.spec.update_strategy.rolling_update =
                 Some(RollingUpdateStatefulSetStrategy { partition: Some(1), max_unavailable: amount });
             let limits = StatefulSetLimits::of(&set);
             [limits.max_unavailable(0), limits.max_unavailable(1)]
         };
-        assert_eq!(max_unavailable(3, None, "RollingUpdate"), [0, 1]);
-        assert_eq!(max_unavailable(9, Some(IntOrString::int(2)), "RollingUpdate"), [0, 2]);
-        assert_eq!(max_unavailable(9, Some(IntOrString::string("25%")), "RollingUpdate"), [0, 2]);
-        assert_eq!(max_unavailable(3, Some(IntOrString::string("10%")), "RollingUpdate"), [0, 1]);
-        assert_eq!(max_unavailable(3, None, "OnDelete"), [0, 0]);
+        assert_eq!(max_unavailable(None, "RollingUpdate"), [0, 1]);
+        assert_eq!(max_unavailable(Some(IntOrString::int(2)), "RollingUpdate"), [0, 1], "its feature gate is off");
+        assert_eq!(max_unavailable(None, "OnDelete"), [0, 0]);
     }
 
     #[test]

@@ -30,7 +30,6 @@ mod service_port;
 mod two_leaders;
 mod unfinished;
 
-use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
 use std::time::Duration;
@@ -209,13 +208,12 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
     for violation in checked.iter().flat_map(|checked| &checked.violations) {
         reasons.add(Outcome::Fail, violation.clone());
     }
-    let by_deposed_leader = match &mut judgement {
-        Ok(judgement) if !evidence.is_fenced => two_leaders::take_deposed_writes(&mut judgement.violations),
-        Ok(_) | Err(_) => BTreeSet::new(),
-    };
+    if let (Ok(judgement), false) = (&mut judgement, evidence.is_fenced) {
+        judgement.violations.retain(|violation| violation.invariant != invariants::deposed::RULE.name);
+    }
     match &judgement {
         Ok(judgement) => judgement.violations.iter().for_each(|violation| {
-            if by_deposed_leader.contains(&violation.revision) {
+            if violation.is_of_two_leaders && !evidence.is_fenced {
                 return reasons.add(Outcome::Degraded, two_leaders::describe(violation, evidence.faults));
             }
             let leader = describe_leader(evidence.terms, violation.at);

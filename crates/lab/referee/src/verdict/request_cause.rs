@@ -118,6 +118,10 @@ impl<'a> CauseFinder<'a> {
             }
             FailureMode::IdleClosed { pod } => Some(self.closed_connection(failure, pod.as_deref(), during)),
             FailureMode::ContainerError { pod } => Some(self.failed_container(failure, pod.as_deref(), during)),
+            FailureMode::Blocked { policy } => Some(Cause::certain(
+                CauseKind::Blocked,
+                format!("the NetworkPolicy {policy}, which locks the client out"),
+            )),
             FailureMode::NoTarget => self.gap(during).or_else(|| {
                 let text = "the edge, which had not registered any of the ready pods".to_owned();
                 Some(Cause::certain(CauseKind::Unregistered, text))

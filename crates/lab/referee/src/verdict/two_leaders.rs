@@ -1,17 +1,8 @@
-//! Without fencing, a deposed leader writes beside its successor for a while, as in Kubernetes. Those writes are expected,
-//! and an invariant that one of them breaks is the effect of the fault that deposed the leader.
-
-use std::collections::BTreeSet;
+//! Without fencing, a deposed leader writes beside its successor for a while, as in Kubernetes. Those writes are expected.
+//! Either leader can then break an invariant, which is the effect of the fault that deposed the first.
 
 use crate::evidence::FaultRecord;
-use crate::invariants::deposed;
 use crate::judge::ViolationRecord;
-
-/// Removes the violations that only say that a deposed leader has written. Returns the revisions of those writes.
-pub fn take_deposed_writes(violations: &mut Vec<ViolationRecord>) -> BTreeSet<u64> {
-    let writes = violations.extract_if(.., |violation| violation.invariant == deposed::RULE.name);
-    writes.map(|write| write.revision).collect()
-}
 
 /// Describes a violation by a deposed leader.
 pub fn describe(violation: &ViolationRecord, faults: &[FaultRecord]) -> String {

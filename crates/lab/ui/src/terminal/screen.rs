@@ -203,6 +203,7 @@ mod tests {
                 namespace: "default".to_owned(),
                 name: name.to_owned(),
                 node: String::new(),
+                address: None,
                 image: "luksa/kubia:v1".to_owned(),
                 ordinal: None,
                 version: "v1".to_owned(),

@@ -1,6 +1,7 @@
 //! The displayed fields of a pod, and pod counts by version and state.
 
 use std::collections::BTreeMap;
+use std::net::IpAddr;
 
 use jiff::Timestamp;
 use squall_api::core::v1 as core;
@@ -50,6 +51,8 @@ pub struct Pod {
     pub name: String,
     /// The node name, or empty if the pod is unscheduled.
     pub node: String,
+    /// The address, once the pod has one.
+    pub address: Option<IpAddr>,
     /// The first image.
     pub image: String,
     /// The index of the pod in its StatefulSet.
@@ -88,6 +91,7 @@ impl Pod {
         Self {
             namespace: pod.metadata.namespace.clone(),
             name: pod.metadata.name.clone(),
+            address: pod.status.pod_ip.parse().ok(),
             node: pod.spec.node_name.clone(),
             image: pod.spec.containers.first().map(|first| first.image.clone()).unwrap_or_default(),
             ordinal: suffix.and_then(|suffix| suffix.parse().ok()),

@@ -326,6 +326,7 @@ pub const fn describe_cause_kind(cause_kind: CauseKind) -> &'static str {
         CauseKind::ContainerLate => "pods get requests before all of their containers listen",
         CauseKind::Unregistered => "the edge has no target although pods are ready",
         CauseKind::EdgeRejected => "the edge does not deliver the requests",
+        CauseKind::Blocked => "a NetworkPolicy locks the clients out",
         CauseKind::Unknown => "the cause is unknown",
     }
 }

@@ -39,7 +39,9 @@ const LOG_LINES: usize = 8;
 /// from `plan`.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
-    let inconclusive = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
+    // The test accounts for the differences from Kubernetes by itself.
+    let reasons = record.verdict.reasons.iter().filter(|reason| !record.differences.contains(&reason.text));
+    let inconclusive = reasons.filter(|reason| reason.outcome == Outcome::Inconclusive);
     let mut result =
         RunResult { warnings: inconclusive.map(|reason| reason.text.clone()).collect(), ..RunResult::default() };
     if plan.check.is_of_application() {

@@ -106,7 +106,7 @@ fn workload_assumptions(model: &Model, workload: &Workload) -> Vec<String> {
     let pod = workload.pod();
     let mut assumptions = argo::assumptions(workload);
     assumptions.extend(stand_in_assumption(workload));
-    assumptions.extend(max_unavailable_assumption(workload));
+    assumptions.extend(max_unavailable_assumption(model, workload));
     let tested = tested_replicas(workload);
     if tested < workload.replicas {
         assumptions.push(format!(
@@ -170,8 +170,10 @@ fn stand_in_assumption(workload: &Workload) -> Option<String> {
     Some(format!("this {} is tested as a {}{how}", custom.title(), workload.object.kind_name()))
 }
 
-fn max_unavailable_assumption(workload: &Workload) -> Option<String> {
-    let limit = workload.object.json.pointer("/spec/updateStrategy/rollingUpdate/maxUnavailable")?;
+fn max_unavailable_assumption(model: &Model, workload: &Workload) -> Option<String> {
+    // The object has lost the field, as it does in the cluster.
+    let limit =
+        model.document(workload.object.document).json.pointer("/spec/updateStrategy/rollingUpdate/maxUnavailable")?;
     (workload.kind == WorkloadKind::StatefulSet && !limit.is_null() && limit != 1).then(|| {
         "it updates one pod at a time, because its maxUnavailable needs the feature gate MaxUnavailableStatefulSet"
             .to_owned()

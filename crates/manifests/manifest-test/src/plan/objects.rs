@@ -229,13 +229,6 @@ pub fn adapted_workload(model: &Model, workload: &Workload, check: Check) -> Val
         }
         spec["volumeClaimTemplates"] = templates.into();
     }
-    // By default, Kubernetes drops the `maxUnavailable` of a StatefulSet. The test cluster would honor it, so remove
-    // it.
-    if workload.kind == WorkloadKind::StatefulSet
-        && let Some(Value::Object(rolling)) = spec.pointer_mut("/updateStrategy/rollingUpdate")
-    {
-        rolling.remove("maxUnavailable");
-    }
     // Keep one revision so that the test can undo a rollout. Without a revision history, the user would apply the old
     // manifest again, with the same effect.
     if !workload.fields.keeps_history {

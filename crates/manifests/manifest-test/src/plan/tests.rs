@@ -162,8 +162,6 @@ fn stated_nodes_keep_selectors_and_requests() {
 fn stateful_set_is_tested_without_max_unavailable() {
     let strategy = "spec: {updateStrategy: {rollingUpdate: {maxUnavailable: 3}}, ";
     let model = model(&DATABASE.replacen("spec: {", strategy, 1));
-    let adapted = objects::adapted_workload(&model, &model.workloads[0], Check::Drain);
-    assert_eq!(adapted["spec"]["updateStrategy"]["rollingUpdate"].get("maxUnavailable"), None);
     let mentions_gate = |model: &Model| assumptions(model).concat().contains("MaxUnavailableStatefulSet");
     assert!(mentions_gate(&model));
     for harmless in ["spec: {".to_owned(), strategy.replace('3', "1")] {

@@ -41,8 +41,7 @@ pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<
     for Update { setup, client, .. } in &mut updates {
         let cluster = &mut setup.cluster;
         cluster.recovery = args.recovery.unwrap_or(cluster.recovery);
-        // A lean cluster drops the requests of a frozen client, which the store must be able to reject, or to apply.
-        cluster.lean &= !args.check_store && cluster.recovery.is_default();
+        cluster.lean &= !args.check_store;
         if args.check_store && cluster.checkers == 0 {
             (cluster.checkers, cluster.readers, cluster.watchers) = (1, 1, 1);
         }

@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use anyhow::anyhow;
+use anyhow::{anyhow, ensure};
 use squall_cluster::{Cluster, Failed, NotReady, wait_until_usable};
-use squall_lab::faults::ledger::{ActiveFault, Obstruction, active_faults};
+use squall_lab::faults::ledger::{ActiveFault, Obstruction, Selection, active_faults, heal};
+use squall_lab::faults::{Fault, Target};
 use squall_platform::time::{self, Instant};
 
 use crate::commands::fault::notice::heal_command;
@@ -22,6 +23,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Waits until the cluster is usable, and returns the members that have exited.
 pub async fn wait(cluster: &mut Cluster) -> anyhow::Result<Vec<Failed>> {
     let (client, start) = (cluster.client()?, Instant::now());
+    revive_lone_runtimes(cluster).await?;
     let (mut awaited, mut awaited_since, mut mentioned) = (None, start, String::new());
     loop {
         let not_ready = match wait_until_usable(cluster, &client, FAULTS_INTERVAL).await {
@@ -60,6 +62,22 @@ pub async fn wait(cluster: &mut Cluster) -> anyhow::Result<Vec<Failed>> {
         }
         tokio::time::sleep(RETRY_DELAY).await;
     }
+}
+
+/// Starts the runtimes that were stopped apart from their containers, and fails if one is paused. Their processes still run.
+async fn revive_lone_runtimes(cluster: &mut Cluster) -> anyhow::Result<()> {
+    for fault in active_faults(cluster).await.iter().filter(|fault| !fault.entry.is_armed()) {
+        let Some(target @ Target::Members(victim)) = &fault.entry.target else { continue };
+        let Some(runtime) = victim.lone_runtime() else { continue };
+        if fault.entry.text == Fault::Pause(target.clone().into()).to_string() {
+            ensure!(ends_within(fault, READY_TIMEOUT), "{runtime} is paused{}", advice(fault, cluster));
+        } else {
+            for healed in heal(cluster, Selection::Id(fault.entry.id)).await? {
+                healed.describe()?;
+            }
+        }
+    }
+    Ok(())
 }
 
 fn advice(ActiveFault { entry, .. }: &ActiveFault, cluster: &Cluster) -> String {

@@ -41,6 +41,7 @@ pub async fn send(signal: Signal, args: &MemberArgs, dir: &Path, namespace: Opti
                 let context = session.context(&[]);
                 for member in context.members(&victim).await? {
                     match context.cluster.lock().await.state(member).0 {
+                        _ if victim.lone_runtime().is_some() => to_heal.push(member),
                         ProcessState::Stopped => to_heal.push(member),
                         _ => faults.push(Fault::Restart(Restart::of(Victim::Member(member)))),
                     }
@@ -51,7 +52,8 @@ pub async fn send(signal: Signal, args: &MemberArgs, dir: &Path, namespace: Opti
     let report = |member: &dyn std::fmt::Display| line(&format!("{member} {}", past_tense(signal)));
     let mut failures = Vec::new();
     // Pods come first, because finding them needs the control plane.
-    let (on_pods, faults): (Vec<Fault>, Vec<Fault>) = faults.into_iter().partition(Fault::is_on_pods);
+    let (on_pods, faults): (Vec<Fault>, Vec<Fault>) =
+        fault::with_whole_nodes(&faults).into_iter().partition(Fault::is_on_pods);
     for fault in on_pods {
         failures.extend(fault::inject(&[fault], FaultFlags::default(), dir, namespace).await.err());
     }

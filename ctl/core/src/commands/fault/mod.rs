@@ -12,10 +12,10 @@ use std::path::Path;
 use futures_util::future::join_all;
 use serde_json::json;
 use squall_api::manifest;
-use squall_cluster::{Cluster, Lifetime, own_name};
-use squall_lab::faults::Fault;
+use squall_cluster::{Cluster, Lifetime, MemberName, Role, own_name};
 use squall_lab::faults::chaos_mesh::{self, Experiment};
 use squall_lab::faults::ledger::{self, ActiveFault, Healed, Selection, active_faults};
+use squall_lab::faults::{Fault, Target, Victim};
 use squall_server::Timing;
 
 pub use session::Session;
@@ -73,12 +73,31 @@ async fn apply(args: &ExperimentArgs, dir: &Path, namespace: &str) -> Result<(),
 /// Injects or arms faults, and waits for those that have a duration and no trigger.
 pub async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
     faults.iter().try_for_each(Fault::check).map_err(|problem| Failure::usage("fault", &problem))?;
+    let faults = &with_whole_nodes(faults);
     // A fault on requests ends with the process that intercepts them.
     let outlasts_command = |fault: &Fault| fault.follows_pods() || (flags.duration.is_some() && !fault.needs_polling());
     match flags.trigger().is_some() || faults.iter().any(outlasts_command) {
         true => supervisor::start(faults, &flags, dir, namespace).await,
         false => Box::pin(Session::open(dir, namespace)?.run(faults, &flags, false)).await,
     }
+}
+
+/// Turns the same signal to a node's kubelet and to its runtime into one to the node, which also stops its containers.
+pub fn with_whole_nodes(faults: &[Fault]) -> Vec<Fault> {
+    let signals: [fn(Target) -> Fault; 3] =
+        [|it| Fault::Kill(it.into()), |it| Fault::Terminate(it.into()), |it| Fault::Pause(it.into())];
+    let mut merged = faults.to_vec();
+    for runtime in faults.iter().flat_map(Fault::victims).filter_map(Victim::lone_runtime) {
+        let kubelet = MemberName { role: Role::Kubelet, ..runtime };
+        for signal in signals {
+            let halves = [kubelet, runtime].map(|member| signal(Target::Members(Victim::Member(member))));
+            if halves.iter().all(|half| merged.contains(half)) {
+                merged.retain(|fault| !halves.contains(fault));
+                merged.push(signal(Target::Members(Victim::Node(runtime.index))));
+            }
+        }
+    }
+    merged
 }
 
 async fn list(args: &FaultListArgs, dir: &Path) -> Result<(), Failure> {

@@ -33,7 +33,7 @@ const TCP_TIMEOUT: Duration = Duration::from_mins(15);
 /// The connection of an update to the cluster.
 pub struct Connection {
     client: Client,
-    /// Whether requests are retried like those of other commands.
+    /// Whether requests are retried during an outage, also writes.
     retries: bool,
     request_timeout: Option<Duration>,
     is_established: Cell<bool>,
@@ -45,7 +45,8 @@ impl Connection {
         let request_timeout = context.request_timeout();
         let client = match (args.retry, request_timeout) {
             (false, None) => context.client.with_retry_hook(warn_about_hang),
-            (true, _) | (false, Some(_)) => context.client.clone(),
+            (false, Some(_)) => context.client.clone(),
+            (true, _) => context.client.clone().following_recovery(false),
         };
         Self {
             client,

@@ -66,7 +66,7 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, pod: SocketAddr) {
         && let Ok(server) = shared.network.dialer().connect(None, address).await
     {
         // Both sides see an error as a reset.
-        drop(relay(client, server).await);
+        relay(client, server).await;
     } else {
         // The connection is already accepted, so a reset is the closest thing to refusing it.
         drop(client.set_zero_linger());

@@ -99,7 +99,7 @@ async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(Tcp
 
 async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
     match connect(&shared, port).await {
-        Ok(server) => drop(relay(client, server.into()).await),
+        Ok(server) => relay(client, server.into()).await,
         Err(_) => {
             // The program has just stopped listening. The connection is already accepted, so a reset is the closest
             // thing to refusing it.

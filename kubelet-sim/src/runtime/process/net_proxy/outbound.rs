@@ -125,18 +125,9 @@ impl Request {
         let dialing = async {
             network.dialer().connect(Some((*self.from.ip()).into()), bound_address(Transport::Tcp, pod)?).await.ok()
         };
-        let has_responded = match timeout(CONNECT_TIMEOUT, dialing).await {
-            Ok(Some(outside)) => match self.complete_handshake().await {
-                Some(inside) => matches!(network.run_while_connected(pod.ip(), relay(inside, outside)).await, Ok(1..)),
-                None => return,
-            },
-            Ok(None) | Err(_) => {
-                self.send_reset();
-                false
-            }
-        };
-        if !has_responded && pod != self.to.into() {
-            network.dialer().losses.record_connection(self.from.into(), pod);
+        let Ok(Some(outside)) = timeout(CONNECT_TIMEOUT, dialing).await else { return self.send_reset() };
+        if let Some(inside) = self.complete_handshake().await {
+            network.run_while_connected(pod.ip(), relay(inside, outside)).await;
         }
     }
 

@@ -87,17 +87,7 @@ fn stateful_strategy(strategy: &FieldRef<'_>, errors: &mut Errors) {
             );
         }
         ON_DELETE => {}
-        ROLLING_UPDATE => {
-            non_negative(&rolling, &["partition"], errors);
-            let unavailable = rolling.child("maxUnavailable");
-            if let Some(amount) = unavailable.typed::<IntOrString>() {
-                validate_amount(&amount, &unavailable.path, errors);
-                if number(&amount) == 0 {
-                    errors.invalid(&unavailable.path, &amount, "cannot be 0");
-                }
-                not_over_100_percent(&amount, &unavailable.path, errors);
-            }
-        }
+        ROLLING_UPDATE => non_negative(&rolling, &["partition"], errors),
         _ => errors.invalid_text(&strategy.path, strategy.to_go_string(), "must be 'RollingUpdate' or 'OnDelete'"),
     }
 }

@@ -77,9 +77,14 @@ impl Selection<'_> {
         let is_of_node = |name: &str| {
             matches!(part.member.role, Role::Kubelet | Role::Runtime) && name == format!("node-{}", part.member.index)
         };
+        // A kubelet carries out the signals to its runtime.
+        let runtime = MemberName { role: Role::Runtime, ..part.member };
+        let is_for_runtime = part.member.role == Role::Kubelet && entry.victims == [runtime.to_string()];
         match self {
             _ if self.includes_all_of(entry) => true,
+            Self::Name(name) if is_for_runtime => name == runtime.to_string() || is_of_node(name),
             Self::Name(name) => part.name == name || (part.state.is_some() && is_of_node(name)),
+            Self::Members(members) if is_for_runtime => members.contains(&runtime),
             Self::Members(members) => part.state.is_some() && members.contains(&part.member),
             Self::All | Self::Id(_) => false,
         }

@@ -49,6 +49,7 @@ impl Ledger {
             let key = if fault.is_on_pods() { format!("{name}/{id}") } else { name.clone() };
             let target = match fault.injector() {
                 Injector::Process(_, victim) => Some(Target::Members(victim.clone())),
+                Injector::InProcess(fault) => fault.stopped_runtime().map(|_| Target::Members(fault.victim.clone())),
                 _ => None,
             };
             let (text, mechanism, trigger) = (fault.to_string(), mechanism(fault), trigger.map(str::to_owned));
@@ -178,7 +179,7 @@ fn mechanism(fault: &Fault) -> Mechanism {
 async fn holders(fault: &Fault, context: &FaultContext<'_>) -> anyhow::Result<(Vec<MemberName>, Vec<MemberName>)> {
     let members = match fault.injector() {
         Injector::Process(_, victim) => context.members(victim).await?,
-        Injector::InProcess(fault) => context.members(fault.victim).await?,
+        Injector::InProcess(fault) => fault.members(context).await?,
         _ => Vec::new(),
     };
     let cluster = context.cluster.lock().await;

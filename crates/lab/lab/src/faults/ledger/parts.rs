@@ -103,7 +103,7 @@ impl Part {
         let (fault, receipt) = (status.fault?, status.receipt?);
         let part = Self::named(status.name, member, &fault.description);
         // A hang aims at a node rather than at chosen pods.
-        if fault.effect() == PodEffect::Hang {
+        if matches!(fault.effect(), PodEffect::Hang | PodEffect::RuntimeDown) {
             let unit = Some(hang::UNIT);
             return Some(Self { receipt: describe_receipt(&receipt, unit), unit, ..part });
         }

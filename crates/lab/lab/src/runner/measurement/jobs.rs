@@ -6,7 +6,7 @@ use squall_referee::history::World;
 
 use super::pods::{describe_breakage, end_of_last_run, statuses};
 use super::trace::FailedJob;
-use crate::runner::losses::ProgramLog;
+use crate::runner::program_logs::ProgramLog;
 
 /// Returns the Jobs that have not succeeded.
 pub fn failed_jobs(world: &World, logs: &[ProgramLog]) -> Vec<FailedJob> {

@@ -7,7 +7,7 @@ use squall_api::kinds::is_pod_active;
 use squall_platform::time::Instant;
 
 use super::trace::{Failure, Subject};
-use crate::runner::losses::ProgramLog;
+use crate::runner::program_logs::ProgramLog;
 use crate::runner::state::Runner;
 
 /// The interval between two looks at a pod, and between two requests to it.

@@ -144,7 +144,7 @@ fn suspect(case: &Case<'_>, check: Check, client: Option<ClientKind>, cause: &Ca
         CauseKind::ContainerLate => in_failed_container("/readinessProbe")?,
         CauseKind::Unregistered => format!("{POD}/readinessGates"),
         CauseKind::EdgeRejected => return at_edge("found no route, was blocked by a policy, or reached its timeout"),
-        CauseKind::IdleClosed | CauseKind::Fault | CauseKind::Unknown => return None,
+        CauseKind::IdleClosed | CauseKind::Fault | CauseKind::Blocked | CauseKind::Unknown => return None,
     };
     Some(Suspect::Field(pointer))
 }
@@ -175,6 +175,7 @@ const fn cause_key(kind: CauseKind) -> &'static str {
         CauseKind::ContainerLate => "containerlate",
         CauseKind::Unregistered => "unregistered",
         CauseKind::EdgeRejected => "edgerejected",
+        CauseKind::Blocked => "blocked",
         CauseKind::Unknown => "unknown",
     }
 }
@@ -187,7 +188,7 @@ mod tests {
     fn cause_keys_follow_the_stable_json_names() {
         use CauseKind::*;
         let of_pods = [ErrorResponse, EarlyStart, EarlyEnd, Crash, CutShort, IdleClosed, ContainerEnded, ContainerLate];
-        for kind in of_pods.into_iter().chain([Gap, Fault, Unregistered, EdgeRejected, Unknown]) {
+        for kind in of_pods.into_iter().chain([Gap, Fault, Unregistered, EdgeRejected, Blocked, Unknown]) {
             let json_name = serde_json::to_value(kind).unwrap();
             assert_eq!(cause_key(kind), json_name.as_str().unwrap().to_lowercase());
         }
