@@ -15,13 +15,16 @@ from pathlib import Path
 
 from . import applications, diagnoses, fixes, real
 from .course import Run
-from .generate import chapter, generate
+from .generate import chapter, control_plane, generate
 from .predict import predict
 from .scenario import Scenario
-from .score import Comparison, describe, passes, report
+from .score import Comparison, describe, passes, report, report_control_plane
 
 RECORDED = Path(__file__).with_name("measurements.jsonl")
 RECORDED_SEED = 2
+RECORDED_CONTROL_SEED = 20270105
+# None of that seed's first twelve faults loses a request. These later ones have dead apiservers and a longer rollout.
+MORE_CONTROL_FAULTS = (12, 18, 36, 60)
 # A scenario whose first real run disagrees with the prediction runs this many more times.
 REPEATS = 2
 
@@ -36,14 +39,19 @@ def main() -> int:
         help="compare with the recorded runs or with new runs, apply the verified fixes of `squall test` on real "
         "nodes, or judge `squall why` there",
     )
-    parser.add_argument("--seed", type=int, default=RECORDED_SEED)
-    parser.add_argument("--count", type=int, default=60, help="the number of scenarios to generate")
+    parser.add_argument("--seed", type=int, help="by default, that of the recorded runs")
+    parser.add_argument("--count", type=int, help="the number of scenarios to generate")
+    parser.add_argument("--control-plane", action="store_true", help="generate faults of the control plane instead")
     parser.add_argument("--chapter", action="store_true", help="add the scenarios of the chapter")
     parser.add_argument("--only", nargs="+", metavar="NAME", help="run only these scenarios, and print their events")
     parser.add_argument("--processes", action="store_true", help="run the real app on Squall, in real time")
     parser.add_argument("--idle", action="store_true", help="turn off `lateServices`, which `squall test` uses")
     parser.add_argument("--jobs", type=int, default=2, help="the number of clusters that run at once")
     parser.add_argument("--measurements", type=Path, help="reuse the real runs in this file, and add new ones to it")
+    is_control_plane = parser.parse_args().control_plane
+    parser.set_defaults(seed=RECORDED_SEED, count=60)
+    if is_control_plane:
+        parser.set_defaults(seed=RECORDED_CONTROL_SEED, count=12, idle=True)
     args = parser.parse_args()
     # Exit through an exception, so that the clusters are removed.
     for number in (signal.SIGHUP, signal.SIGTERM):
@@ -54,7 +62,10 @@ def main() -> int:
 
 
 def _compare(args: argparse.Namespace) -> bool:
-    scenarios = [generate(args.seed, index) for index in range(args.count)] + (chapter() if args.chapter else [])
+    make = control_plane if args.control_plane else generate
+    more = MORE_CONTROL_FAULTS if args.control_plane and args.seed == RECORDED_CONTROL_SEED else ()
+    scenarios = [make(args.seed, index) for index in sorted({*range(args.count), *more})]
+    scenarios += chapter() if args.chapter else []
     scenarios = [scenario for scenario in scenarios if not args.only or scenario.name in args.only]
     runs = _read(args.measurements or (RECORDED if args.mode == "recorded" else None))
 
@@ -66,7 +77,8 @@ def _compare(args: argparse.Namespace) -> bool:
                 with args.measurements.open("a") as file:
                     print(json.dumps({"scenario": scenario.name, **asdict(run)}, separators=(",", ":")), file=file)
 
-    measure([scenario for scenario in scenarios if not runs[scenario.name]])
+    first_runs = 2 if args.control_plane else 1
+    measure([scenario for done in range(first_runs) for scenario in scenarios if len(runs[scenario.name]) <= done])
     if not scenarios or not all(runs[scenario.name] for scenario in scenarios):
         sys.exit("these scenarios have no real runs; check --only and --seed, or use the mode `real`")
     if args.processes:
@@ -88,8 +100,11 @@ def _compare(args: argparse.Namespace) -> bool:
             print(f"{one.name}, {source}:")
             for subject, events in run.course.items():
                 print(f"  {subject}:", ", ".join(f"{time} {event}" for time, event in events))
-    print("\n".join(report(comparisons)))
-    return passes(comparisons)
+    lines, is_right = (
+        report_control_plane(comparisons) if args.control_plane else (report(comparisons), passes(comparisons))
+    )
+    print("\n".join(lines))
+    return is_right
 
 
 def _diagnose(args: argparse.Namespace) -> bool:

@@ -1,6 +1,7 @@
 """Generates scenarios from a seed, and defines those of the chapter."""
 
 from random import Random
+from typing import get_args
 
 from .scenario import (
     DRAIN,
@@ -8,6 +9,7 @@ from .scenario import (
     PREFER_VICTIM,
     SPREAD,
     Command,
+    ControlFault,
     Fault,
     Json,
     Scenario,
@@ -172,6 +174,28 @@ def _steps(random: Random, event: str, target: str, images: dict[str, Json]) -> 
         "lost-control-plane": [*in_rollout, Fault("apiserver", random.choice([8, 20])), done],
     }
     return steps[event]
+
+
+def control_plane(seed: int, index: int) -> Scenario:
+    """Return a fault of the control plane during a rollout that otherwise loses nothing. The faults take turns."""
+    random = Random(f"{seed}/control/{index}")
+    kinds = get_args(ControlFault)
+    fault = Fault(kinds[index % len(kinds)], random.choice([8, 20, 45, 70]))
+    image = {"port": PORT, "startTime": f"{random.choice([0.05, 1, 3])}s", "shutdown": "finish"}
+    images = {"v1": image, "v2": image}
+    fields = {
+        "readinessProbe": http_probe(periodSeconds=random.choice([1, 2, 5])),
+        "lifecycle": {"preStop": sleep_hook(random.choice([3, 5, 10]))},
+    }
+    spec = {
+        "replicas": random.randint(2, 4),
+        "minReadySeconds": random.choice([0, 3, 6]),
+        "strategy": random.choice([None, {"rollingUpdate": {"maxSurge": 0, "maxUnavailable": 1}}]),
+    }
+    objects = [workload("Deployment", spec, {"containers": [container("web", "v1", images, fields)]}), service()]
+    target = "deployment/web"
+    steps: list[Step] = [roll_out(target), Sleep(random.choice([1, 3, 6])), fault, rolled_out(target, 240), Sleep(15)]
+    return Scenario(f"{seed}-{index}-{fault.kind}", objects, images, steps)
 
 
 def chapter() -> list[Scenario]:

@@ -34,12 +34,20 @@ FAULTS: dict[FaultKind, Json] = {
     "partition": {"cut": {"from": VICTIM, "to": "any"}},
     "apiserver": {"pause": "apiservers"},
     "control-network": {"cut": {"from": "kubelets", "to": "apiservers"}},
+    "dead-apiservers": {"kill": "apiservers"},
+    "frozen-apiservers": {"pause": "apiservers"},
+    "lost-quorum": {"kill": "quorum"},
+    "dead-controllers": {"kill": "controller-managers"},
+    "dead-leader": {"kill": "controller-leader"},
+    "frozen-leader": {"pause": "controller-leader"},
 }
+# The number of seeds for a scenario whose outcome depends on a race.
+SEEDS = 8
 SECONDS_PER_UNIT = {"h": 3600, "m": 60, "s": 1, "ms": 1e-3, "µs": 1e-6, "ns": 1e-9}
 
 
-def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: bool = True) -> Run:
-    """Run a scenario in a simulation, or on real processes with the real `app`."""
+def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: bool = True) -> list[Run]:
+    """Run a scenario in a simulation, with several seeds if it has a race, or on real processes with the real `app`."""
     setup = [
         {"apply": scenario.objects},
         *_steps(rolled_out(scenario.workload)),
@@ -56,8 +64,8 @@ def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: 
         "explain": "",
         "limit": "20m",
         "cluster": {
-            "apiservers": 1,
-            "controllerManagers": 1,
+            "apiservers": 3 if scenario.is_replicated else 1,
+            "controllerManagers": 2 if scenario.is_replicated else 1,
             "nodes": 2,
             "lateServices": late,
             "links": any("cut" in step.get("fault", {}) for step in steps),
@@ -68,9 +76,14 @@ def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: 
         ],
         "arms": [{"name": "main", "clientsMayFail": True, "steps": [*setup, *steps, history]}],
     }
-    arm, changes = _run(squall, document, "processes" if app else "simulation")
+    seeds = range(1, 1 + (SEEDS if scenario.has_race and not app else 1))
+    backend = "processes" if app else "simulation"
+    return [_summarize(*_run(squall, document, backend, seed), first_step=len(setup)) for seed in seeds]
+
+
+def _summarize(arm: Json, changes: list[Json], first_step: int) -> Run:
     origin = next(change["time"] for change in changes if change["object"] == "configmap/start")
-    start, end = _seconds(arm["steps"][len(setup)]["from"]), _seconds(arm["steps"][-1]["from"])
+    start, end = _seconds(arm["steps"][first_step]["from"]), _seconds(arm["steps"][-1]["from"])
     failures = [_seconds(failure["at"]) - start for failure in arm["requests"]["failures"]]
     complete = not any(step.get("missed") for step in arm["steps"])
     return summarize(_writes(changes, datetime.fromisoformat(origin)), failures, end - start, complete=complete)
@@ -91,7 +104,7 @@ def _steps(step: Step) -> list[Json]:
             return [{"fault": FAULTS[kind], **healing}, {"sleep": f"{seconds}s"}]
 
 
-def _run(squall: Path, document: Json, backend: str) -> tuple[Json, list[Json]]:
+def _run(squall: Path, document: Json, backend: str, seed: int) -> tuple[Json, list[Json]]:
     """Return the record of the only arm, and the output of its last command."""
     with tempfile.TemporaryDirectory() as directory:
         file = Path(directory, "scenario.yaml")
@@ -102,6 +115,7 @@ def _run(squall: Path, document: Json, backend: str) -> tuple[Json, list[Json]]:
             "run",
             str(file),
             f"--backend={backend}",
+            f"--seed={seed}",
             "--timing=k8s",
             "--no-shrink",
             "--keep",

@@ -40,6 +40,23 @@ KUBECTL = TOOLS / "conda/bin/kubectl"
 APP = TOOLS / "image/app"
 WATCHES = ("/api/v1/pods", "/api/v1/nodes", "/api/v1/events", "/apis/discovery.k8s.io/v1/endpointslices")
 DROP_API_TRAFFIC = "INPUT -i lan -p tcp --dport 6443 -j DROP"
+# The controller-manager that was elected last. A line of a log starts with its level, date and time.
+LEADER = (
+    "$(cd ~/../log; grep -i 'successfully acquired lease' hub-manager-* | sort -t: -k2 | tail -n 1 "
+    "| sed 's/^hub-//; s/.log:.*//')"
+)
+AWAIT_APISERVER = "timeout 120 sh -c 'until kubectl get --raw /readyz 2>&1; do sleep 1; done'"
+
+
+def _kill(names: str) -> tuple[list[str], str, str]:
+    inject = f"for name in {names}; do touch /run/$name.down; kill -KILL $(cat /run/$name.pid); done"
+    return [], inject, f"rm /run/*.down; {AWAIT_APISERVER}"
+
+
+def _freeze(name: str) -> tuple[list[str], str, str]:
+    return [], f"pid=$(cat /run/{name}.pid); kill -STOP $pid", f"kill -CONT $pid; {AWAIT_APISERVER}"
+
+
 # Where each fault is injected, and the scripts that inject and heal it. They run inside the cluster's namespaces.
 FAULTS: dict[FaultKind, tuple[list[str], str, str]] = {
     "container": (
@@ -55,6 +72,12 @@ FAULTS: dict[FaultKind, tuple[list[str], str, str]] = {
     "partition": ([], f"ip link set {VICTIM} nomaster", f"ip link set {VICTIM} master lan"),
     "apiserver": ([], "kill -STOP $(cat /run/apiserver.pid)", "kill -CONT $(cat /run/apiserver.pid)"),
     "control-network": ([], f"iptables -A {DROP_API_TRAFFIC}", f"iptables -D {DROP_API_TRAFFIC}"),
+    "dead-apiservers": _kill("apiserver"),
+    "frozen-apiservers": _freeze("apiserver"),
+    "lost-quorum": _kill("etcd-1 etcd-2"),
+    "dead-controllers": _kill("manager-0 manager-1"),
+    "dead-leader": _kill(LEADER),
+    "frozen-leader": _freeze(LEADER),
 }
 # After these faults, a node is gone, or its clients still back off. The next scenario then gets a new cluster.
 LASTING = ("node", "partition", "control-network")
@@ -105,7 +128,7 @@ class Cluster:
 
     def run(self, scenario: Scenario) -> Run:
         """Deploy a scenario, perform its steps under load, and remove it."""
-        self.up()
+        self.up(replicated=scenario.is_replicated)
         self._perform(Apply(scenario.objects))
         if not self._perform(rolled_out(scenario.workload)):
             message = f"{scenario.name}: the first version did not start\n{self.kubectl('describe pods')}"
@@ -114,14 +137,16 @@ class Cluster:
         with ExitStack() as stack:
             # The shell ends a watch when its input is closed.
             script = 'kubectl get --raw "$0?watch=true&resourceVersion=0" & cat; kill $!'
-            watches = [stack.enter_context(self._lines("sh", "-c", script, path)) for path in WATCHES]
+            # A watch does not outlast its apiserver.
+            paths = () if scenario.is_replicated else WATCHES
+            watches = [stack.enter_context(self._lines("sh", "-c", script, path)) for path in paths]
             self._wait_for_lines(watches)
             requests = stack.enter_context(self._lines(CLIENT, str(APP), "load", f"{address}:{PORT}", str(RATE)))
             time.sleep(scenario.warm_up)
             start = time.time()
             results = [self._perform(step) for step in scenario.steps]
             end = time.time() - start
-        if any(isinstance(step, Fault) and step.kind in LASTING for step in scenario.steps):
+        if scenario.is_replicated or any(isinstance(step, Fault) and step.kind in LASTING for step in scenario.steps):
             self.down()
         else:
             self._clean_up()
@@ -130,10 +155,10 @@ class Cluster:
         failures = [at - start for at, succeeded in (json.loads(line) for _, line in requests) if not succeeded]
         return summarize(writes, failures, end, complete=all(results))
 
-    def up(self) -> None:
+    def up(self, *, replicated: bool = False) -> None:
         """Start the cluster with the app's images, unless it runs."""
         if not (self.directory / "state").exists():
-            self._call("up", str(TOOLS))
+            self._call("up", str(TOOLS), *["replicated"] * replicated)
             for tag in TAGS:
                 self._call("image", f"{REPOSITORY}:{tag}", str(APP.parent), "/app", tag)
 

@@ -2,10 +2,13 @@
 
 import json
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any, Literal, get_args
 
 Json = dict[str, Any]
-FaultKind = Literal["container", "kubelet", "runtime", "node", "partition", "apiserver", "control-network"]
+ControlFault = Literal[
+    "dead-apiservers", "frozen-apiservers", "lost-quorum", "dead-controllers", "dead-leader", "frozen-leader"
+]
+FaultKind = Literal["container", "kubelet", "runtime", "node", "partition", "apiserver", "control-network", ControlFault]
 
 REPOSITORY = "registry.test/web"
 TAGS = ("v1", "v2", "init", "sidecar")
@@ -73,6 +76,18 @@ class Scenario:
     def workload(self) -> str:
         """The workload, as kubectl names it."""
         return f"{self.objects[0]['kind'].lower()}/web"
+
+    @property
+    def is_replicated(self) -> bool:
+        """Whether the scenario needs three members of the store, and two controller-managers that elect a leader."""
+        return any(isinstance(step, Fault) and step.kind in get_args(ControlFault) for step in self.steps)
+
+    @property
+    def has_race(self) -> bool:
+        """Whether the outcome can depend on the order in which nodes are updated, or on the jitter of a back-off."""
+        faults = {step.kind for step in self.steps if isinstance(step, Fault)}
+        is_unordered = bool(faults) and self.objects[0]["kind"] == "DaemonSet"
+        return is_unordered or self.is_replicated or bool(faults & {"partition", "control-network"})
 
     @property
     def warm_up(self) -> float:

@@ -11,6 +11,8 @@ BRIEF_SECONDS = 2
 TOLERANCE_SECONDS, TOLERANCE_SHARE = 2, 0.25
 # The shares of the scenarios that must agree.
 SAME_OUTCOME, SAME_LOSS = 0.95, 0.9
+# The share of the faults of the control plane that may be false alarms.
+FALSE_ALARMS = 0.25
 # Pairs of events of one pod, node or the clients. "start" is the first step.
 INTERVALS = (
     ("created", "running"),
@@ -36,13 +38,22 @@ def _loss_class(run: Run) -> int:
     return (run.lost > 0) + (run.lost > BRIEF_SECONDS)
 
 
+def _severity(run: Run) -> tuple[bool, float]:
+    return not run.complete, run.lost
+
+
 @dataclass(frozen=True)
 class Comparison:
-    """A prediction, and the range of the real runs of its scenario."""
+    """The predictions for a scenario, one for each seed, and its real runs."""
 
     name: str
-    predicted: Run
+    seeds: list[Run]
     real: list[Run]
+
+    @property
+    def predicted(self) -> Run:
+        """The median prediction."""
+        return sorted(self.seeds, key=_severity)[len(self.seeds) // 2]
 
     @property
     def same_outcome(self) -> bool:
@@ -61,8 +72,19 @@ class Comparison:
 
     @property
     def misses_outage(self) -> bool:
-        """Whether any real run has an outage, and the prediction has no loss."""
-        return self.predicted.lost == 0 and any(run.lost > BRIEF_SECONDS for run in self.real)
+        """Whether any real run has an outage, and no prediction has a loss."""
+        return not any(run.lost for run in self.seeds) and any(run.lost > BRIEF_SECONDS for run in self.real)
+
+    @property
+    def covers_real_runs(self) -> bool:
+        """Whether some prediction has an outage if a real run has one, and likewise for a stuck rollout."""
+        harms = (lambda run: run.lost > BRIEF_SECONDS, lambda run: not run.complete)
+        return all(any(map(harm, self.seeds)) for harm in harms if any(map(harm, self.real)))
+
+    @property
+    def is_false_alarm(self) -> bool:
+        """Whether most predictions have a loss, and no real run has one."""
+        return 2 * sum(run.lost > 0 for run in self.seeds) > len(self.seeds) and not any(run.lost for run in self.real)
 
     @property
     def agrees(self) -> bool:
@@ -84,15 +106,35 @@ def describe(run: Run) -> str:
     return f"{run.lost:.2f} s{'' if run.complete else ' stuck'}"
 
 
+def _describe_worst(runs: list[Run]) -> str:
+    worst = max(runs, key=_severity)
+    alike = sum((run.complete, _loss_class(run)) == (worst.complete, _loss_class(worst)) for run in runs)
+    return describe(worst) + (f" in {alike} of {len(runs)} seeds" if len(runs) > 1 else "")
+
+
+def report_control_plane(comparisons: list[Comparison]) -> tuple[list[str], bool]:
+    """Return the outcomes of faults of the control plane as lines of Markdown, and whether enough are right."""
+    missed = sum(not one.covers_real_runs for one in comparisons)
+    alarms = sum(one.is_false_alarm for one in comparisons)
+    lines = ["| Scenario | Worst predicted loss | Real loss | Agrees |", "| --- | --- | --- | --- |"]
+    lines += [
+        f"| {one.name} | {_describe_worst(one.seeds)} | {', '.join(map(describe, one.real))} "
+        f"| {'missed' if not one.covers_real_runs else 'false alarm' if one.is_false_alarm else 'yes'} |"
+        for one in comparisons
+    ]
+    total = f"Of {len(comparisons)} faults, {missed} have a missed outage or stall, and {alarms} a false alarm."
+    return [*lines, "", total], not missed and alarms <= FALSE_ALARMS * len(comparisons)
+
+
 def report(comparisons: list[Comparison]) -> list[str]:
     """Return the outcomes and the differences in the course of events, as lines of Markdown."""
-    lines = ["| Scenario | Predicted loss | Real loss | Agrees |", "| --- | --- | --- | --- |"]
+    lines = ["| Scenario | Worst predicted loss | Real loss | Agrees |", "| --- | --- | --- | --- |"]
     lines += [
-        f"| {one.name} | {describe(one.predicted)} | {', '.join(map(describe, one.real))} "
+        f"| {one.name} | {_describe_worst(one.seeds)} | {', '.join(map(describe, one.real))} "
         f"| {'yes' if one.agrees else 'no'} |"
         for one in comparisons
     ]
-    first = [Comparison(one.name, one.predicted, one.real[:1]) for one in comparisons]
+    first = [Comparison(one.name, one.seeds, one.real[:1]) for one in comparisons]
     return [
         *lines,
         "",
