@@ -75,11 +75,14 @@ async fn simulated_write_is_not_repeated_after_a_lost_response() {
 async fn write_waits_for_a_quorum_on_the_cluster_clock_and_counts_once() -> anyhow::Result<()> {
     let lab = Lab::with_size(3, 1, 0).await?;
     let ctl = lab.ctl()?;
-    ctl.succeed("fault kill apiserver-1 apiserver-2").await?;
+    // A controller-manager's own writes would be counted too.
+    ctl.succeed("fault kill controller-manager-0").await?;
+    let leader = lab.raft_leader().await?.index;
+    ctl.succeed(&format!("fault kill apiserver-{} apiserver-{}", (leader + 1) % 3, (leader + 2) % 3)).await?;
     // In real time, Kubernetes' limit would outlast this one, and the command would get no response.
     let failed = ctl.run("create configmap lost --request-timeout=6s").await?;
     assert!(failed.stderr.contains("no quorum") && failed.stderr.contains("it is not repeated"), "{failed:?}");
-    let metrics = squall_tests::Rest::for_member(&lab, 0)?.text("/metrics").await?;
+    let metrics = squall_tests::Rest::for_member(&lab, leader)?.text("/metrics").await?;
     assert!(metrics.contains("squall_proposals_total{outcome=\"Unconfirmed\"} 1\n"), "{metrics}");
 
     // A program's own client still repeats its write until the quorum is back.
