@@ -8,7 +8,9 @@ Json = dict[str, Any]
 ControlFault = Literal[
     "dead-apiservers", "frozen-apiservers", "lost-quorum", "dead-controllers", "dead-leader", "frozen-leader"
 ]
-FaultKind = Literal["container", "kubelet", "runtime", "node", "partition", "apiserver", "control-network", ControlFault]
+FaultKind = Literal[
+    "container", "kubelet", "runtime", "node", "partition", "apiserver", "control-network", ControlFault
+]
 
 REPOSITORY = "registry.test/web"
 TAGS = ("v1", "v2", "init", "sidecar")
