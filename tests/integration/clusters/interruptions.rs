@@ -100,7 +100,7 @@ fn commands() -> Vec<(String, Moment)> {
 #[tokio::test]
 async fn interrupted_command_is_inconclusive_everywhere() -> Result<()> {
     let (scratch, ctl) = Scratch::new()?;
-    ctl.succeed("cluster up --detach --apiservers 3 --controller-managers 1 --nodes 1").await?;
+    ctl.succeed("cluster up --detach --apiservers 3 --controller-managers 1 --nodes 1 --recovery squall").await?;
     fs::write(
         scratch.path().join("slow.yaml"),
         WEB.replace("web}", "slow}").replace("  selector: {m", "  minReadySeconds: 500\n  selector: {m"),

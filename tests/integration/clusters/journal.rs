@@ -48,7 +48,8 @@ fn gate(width: u32) -> String {
 #[tokio::test]
 async fn every_apiserver_journals_every_change_across_crashes() {
     let (dir, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --nodes 1").await.unwrap();
+    // A write that follows the death of the leader may have to be repeated.
+    ctl.succeed("cluster up --detach --nodes 1 --recovery squall").await.unwrap();
     assert_eq!(ctl.run_with_input("create -f -", CRD).await.unwrap().code, 0);
     wait_for("the kind to be served", || async {
         let created = ctl.run_with_input("apply -f -", &gate(0)).await.map_err(|error| error.to_string())?;

@@ -140,7 +140,9 @@ async fn removal_that_would_lose_quorum_is_rejected() {
 #[tokio::test]
 async fn check_fails_while_a_member_lacks_a_write() {
     let (_scratch, ctl) = Scratch::new().unwrap();
-    for command in ["cluster up --detach --nodes 0", "fault cut raft-follower apiservers", "create configmap missed"] {
+    // The write may go to the isolated member first, and must then be repeated.
+    let up = "cluster up --detach --nodes 0 --recovery squall";
+    for command in [up, "fault cut raft-follower apiservers", "create configmap missed"] {
         ctl.succeed(command).await.unwrap();
     }
     let output = ctl.run("cluster check").await.unwrap();
