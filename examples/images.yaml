@@ -72,6 +72,8 @@ images:
 - {name: "debian:*", pullTime: 200ms, nature: shell}
 - {name: "ubuntu:*", pullTime: 200ms, nature: shell}
 - {name: "registry.k8s.io/pause:*", pullTime: 50ms, nature: pause}
+# Kubernetes' conformance tests use this name for an image that does not exist.
+- {name: "webserver:404", missing: true}
 - {name: "registry.k8s.io/e2e-test-images/agnhost:*", pullTime: 200ms, startTime: 50ms, nature: agnhost}
 - {name: "registry.k8s.io/e2e-test-images/nautilus:*", pullTime: 200ms, startTime: 50ms, port: 80, answer: {status: 200, body: "{\"image\": \"nautilus.jpg\"}\n"}}
 - {name: "registry.k8s.io/e2e-test-images/kitten:*", pullTime: 200ms, startTime: 50ms, port: 80, answer: {status: 200, body: "{\"image\": \"kitten.jpg\"}\n"}, volumeFiles: {/data.json: "{\"image\": \"kitten.jpg\"}\n", /etc/os-release: "NAME=\"Alpine Linux\"\n"}}

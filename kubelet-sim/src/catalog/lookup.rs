@@ -246,6 +246,7 @@ mod tests {
             "gcr.io/google_samples/gb-redisslave:nonexistent",
             "example.com/no/such/not-found",
             "busybox:Missing",
+            "webserver:404",
         ] {
             assert!(catalog.find(name).is_none(), "{name}");
         }
