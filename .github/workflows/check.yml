@@ -1,4 +1,5 @@
-# Runs every lint and test for each change.
+# Runs for each change: the linters, `cargo test`, and every other suite. The packages, the
+# ignored tests and the comparisons with other programs are left to the workflow `nightly`.
 name: check
 on:
   push:
@@ -7,11 +8,35 @@ on:
 permissions:
   contents: read
 jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+      - uses: Swatinem/rust-cache@v2
+      # As an ordinary user, with only Rust and a C compiler.
+      - run: cargo test --locked --no-fail-fast
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        shard:
+          - lint
+          - suites rules scenarios slow_simulations simulation decoders xtask
+          - suites clusters earlier_releases interfaces
+          - suites lab rollouts
+          - suites manifests
+          - suites clients
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v7
-      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run
+      - uses: Swatinem/rust-cache@v2
+        with:
+          key: ${{ matrix.shard }}
+      - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run ${{ matrix.shard }}
+      # The cache is saved as the ordinary user.
+      - if: always()
+        run: sudo chown -R "$USER" target ~/.cargo
   macos:
     uses: ./.github/workflows/macos.yml

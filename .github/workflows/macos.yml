@@ -13,11 +13,11 @@ jobs:
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
+      - uses: Swatinem/rust-cache@v2
       - uses: azure/setup-helm@v5
         with: {version: v3.17.3}
       - run: ./check cluster
-      - run: echo "RUSTC_WORKSPACE_WRAPPER=$PWD/tests/compile" >>"$GITHUB_ENV"
       # These crates call the system directly.
       - run: cargo test --locked -p squall-entropy -p squall-fork
-      - run: cargo test --locked --test rules
-      - run: packaging/try-portable target/debug/squall
+      - run: ./check suites rules
+      - run: packaging/try-portable target/ci/squall

@@ -12,9 +12,6 @@ jobs:
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v7
-        # The public crates are compared with an earlier commit.
-        with:
-          fetch-depth: 0
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run full
   # A seed repeats only with the same binary, so all shards share one, and it is kept as an artifact.
   build:

@@ -1,4 +1,4 @@
-//! The full command line. It is installed as `squall` and as `ctl`.
+//! The command line of the `squall` binary.
 //!
 //! The commands for a cluster and the crash lab are in [`squall_ctl_core`], in the directory `ctl/core`. This crate adds
 //! the *tools* (`test`, `explore`, `envtest` and `bench`), and access to clusters other than Squall's.

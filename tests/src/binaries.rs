@@ -1,7 +1,8 @@
-//! Builds the binaries under test. Cargo does that only for the binaries of a test's own package, so without this module a
-//! test would run whichever old binaries it found.
+//! Provides the binaries under test. Cargo builds only those of a test's own package, so without this module a test would
+//! run whichever old binaries it found.
 
-use std::io::{Write, stderr};
+use std::io::{ErrorKind, Write, stderr};
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -11,8 +12,8 @@ use squall_cluster::Programs;
 
 /// `./check` sets this variable after it has built the binaries itself.
 pub const BUILT_VARIABLE: &str = "SQUALL_BUILT";
-/// `./check cluster` sets this variable to a directory with links to `squall-lite`, which then runs as every component.
-const LINKS_VARIABLE: &str = "SQUALL_LINKS";
+/// Cargo sets this variable for the suites in the package of `ctl`.
+const CTL_VARIABLE: &str = "CARGO_BIN_EXE_ctl";
 
 /// Returns the directory of the binaries. The first call in a process brings them up to date.
 pub fn directory() -> anyhow::Result<&'static Path> {
@@ -21,9 +22,8 @@ pub fn directory() -> anyhow::Result<&'static Path> {
 }
 
 fn build() -> anyhow::Result<PathBuf> {
-    if let Some(links) = std::env::var_os(LINKS_VARIABLE).map(PathBuf::from) {
-        Programs::are_in(&links);
-        return Ok(links);
+    if let Some(ctl) = std::env::var_os(CTL_VARIABLE) {
+        return link_every_name_to(Path::new(&ctl));
     }
     // A test binary is in `TARGET/PROFILE/deps`.
     let test_binary = std::env::current_exe().context("locating the test binary")?;
@@ -32,8 +32,7 @@ fn build() -> anyhow::Result<PathBuf> {
         return Ok(directory.to_owned());
     }
     let profile = match directory.file_name().and_then(|name| name.to_str()).unwrap_or_default() {
-        "debug" if cfg!(debug_assertions) => "dev",
-        "debug" => "test",
+        "debug" => "dev",
         other => other,
     };
     let mut cargo = Command::new(env!("CARGO"));
@@ -50,4 +49,18 @@ fn build() -> anyhow::Result<PathBuf> {
     let status = cargo.status().context("starting Cargo")?;
     ensure!(status.success(), "Cargo failed with {status}");
     Ok(directory.to_owned())
+}
+
+/// Returns a directory in which `ctl` stands for every binary, so that nothing else has to be built.
+fn link_every_name_to(ctl: &Path) -> anyhow::Result<PathBuf> {
+    let links = ctl.with_file_name("links");
+    std::fs::create_dir_all(&links)?;
+    for name in ["apiserver", "controller-manager", "ctl", "kubelet-sim", "squall"] {
+        match symlink("../ctl", links.join(name)) {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            created => created.with_context(|| format!("creating links in {}", links.display()))?,
+        }
+    }
+    Programs::are_in(&links);
+    Ok(links)
 }

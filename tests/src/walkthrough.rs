@@ -46,6 +46,7 @@ pub async fn check_page(page: &str, user: Option<u32>) {
     let built = SERVERS.into_iter().chain(["ctl"]).map(|name| ctl.binary().with_file_name(name));
     for program in built.chain(in_repository("target/tools/grpcurl").canonicalize()) {
         let installed = bin_dir.join(program.file_name().unwrap());
+        let program = program.canonicalize().unwrap();
         fs::hard_link(&program, &installed).or_else(|_| fs::copy(&program, &installed).map(drop)).unwrap();
     }
     for example in EXAMPLES {

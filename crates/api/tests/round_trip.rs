@@ -107,7 +107,7 @@ fn every_field_round_trips_through_all_encodings() {
     for kind in Kind::ALL {
         let (json, filled) = full(*kind);
         assert!(filled > 15, "{kind:?} has only {filled} fields");
-        let yaml = serde_saphyr::to_string(&json).unwrap();
+        let yaml = manifest::to_yaml(&json);
         let read = manifest::documents(&yaml).unwrap().remove(0);
         assert_eq!(read, json, "{kind:?} as YAML");
         let object = from_json(*kind, read, FieldValidation::Strict).unwrap().object;

@@ -37,7 +37,7 @@ impl Programs {
         IS_MULTI_CALL.get_or_init(|| ());
     }
 
-    /// Declares the directory of the binaries, for a test that runs those of another build.
+    /// Declares the directory of the binaries, for a test that runs links to one binary.
     #[doc(hidden)]
     pub fn are_in(dir: &Path) {
         DIRECTORY.get_or_init(|| dir.to_owned());
@@ -119,14 +119,13 @@ pub fn empty_stdin() -> anyhow::Result<Stdio> {
     Ok(reader.into())
 }
 
-/// Returns the name by which the user calls this binary: `ctl`, `squall` or `squall-lite`.
+/// Returns the name by which the user calls this binary: `ctl` or `squall`.
 #[must_use]
 pub fn own_name() -> &'static str {
     let called = std::env::args_os().next();
     let called = called.as_deref().map(Path::new).and_then(Path::file_name);
     match called.and_then(OsStr::to_str) {
         Some("ctl") => "ctl",
-        Some("squall-lite") => "squall-lite",
         _ if IS_MULTI_CALL.get().is_some() => MULTI_CALL_NAME,
         _ => "ctl",
     }

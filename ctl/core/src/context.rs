@@ -16,6 +16,7 @@ use tokio::sync::OnceCell;
 
 use crate::cli::{Global, Intent, not_in_this_build};
 use crate::failure::Failure;
+use crate::full_binary;
 use crate::kinds::Kinds;
 use crate::output::line_error;
 use crate::point_in_time::{self, PointInTime};
@@ -81,7 +82,7 @@ impl Context {
     }
 
     /// Returns a client that reads only the names and types of Secrets. It needs the REST API, so there is none in a
-    /// simulation, in `squall-lite`, or with settings that only the gRPC client accepts.
+    /// simulation, in `ctl` without `squall`, or with settings that only the gRPC client accepts.
     pub fn secret_names(&self) -> Option<Client> {
         if is_simulated() {
             return None;
@@ -200,6 +201,9 @@ async fn connect(global: &Global, target: &Target) -> Result<(Client, Option<Arc
     };
     if target.is_squall() || is_simulated() {
         return native(Client::new(&native_kubeconfig(global, target)?.current()?)?);
+    }
+    if global.extension.is_none() {
+        full_binary::hand_over()?;
     }
     let connection = rest_connection(global, target)?;
     // Other commands work with any server, so they do not spend a request on finding out whether it is Squall.

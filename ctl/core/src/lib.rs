@@ -8,6 +8,7 @@ pub mod context;
 #[expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "a simulated command reads no URLs")]
 mod download;
 pub mod failure;
+mod full_binary;
 pub mod inputs;
 pub mod interruption;
 mod kinds;
@@ -32,7 +33,7 @@ use squall_cluster::Created;
 use tokio::runtime::Builder;
 
 pub use cli::Extension;
-use cli::{Cli, Command, Scope};
+use cli::{ChaosCommand, Cli, Command, ReadCommand, Scope};
 pub use commands::require_linux;
 pub use simulation::simulated;
 pub use squall_sweep::subject::Manifests as SweepManifests;
@@ -52,7 +53,15 @@ pub fn main(extension: Option<&'static Extension>) -> ExitCode {
     {
         output::line_error(&format!("warning: raising the limit on open files: {error:#}; raise it with ulimit -n"));
     }
-    let cli = match Cli::from_args_with(std::env::args_os().collect(), extension) {
+    let cli = Cli::from_args_with(std::env::args_os().collect(), extension);
+    // The help and the hints of `squall` cover all commands.
+    if extension.is_none()
+        && cli.as_ref().map_or(true, |cli| uses_extension(&cli.command))
+        && let Err(error) = full_binary::hand_over()
+    {
+        return exit_code(Err(error.into())).into();
+    }
+    let cli = match cli {
         Ok(cli) => cli,
         Err(error) => return report_usage(error, extension).into(),
     };
@@ -77,6 +86,16 @@ pub fn main(extension: Option<&'static Extension>) -> ExitCode {
         output::line_error(&format!("warning: removing the records of deleted clusters: {error:#}"));
     }
     exit_code(result).into()
+}
+
+/// Returns whether a command uses the [`Extension`] on any cluster.
+fn uses_extension(command: &Command) -> bool {
+    match command {
+        Command::Bench(_) | Command::Envtest(_) | Command::Explore(_) | Command::Test(_) => true,
+        Command::Completion { .. } | Command::ManPages { .. } | Command::Read(ReadCommand::Why(_)) => true,
+        Command::Chaos(ChaosCommand::Sweep(args)) => !args.filename.is_empty(),
+        _ => false,
+    }
 }
 
 /// Reports a command line that clap rejects, and returns the exit code.

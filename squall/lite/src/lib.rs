@@ -1,4 +1,4 @@
-//! The entry point of the multi-call binaries `squall` and `squall-lite`. Each contains a CLI and every server.
+//! The entry point of the multi-call binaries `squall` and `ctl`. Each contains a CLI and every server.
 //!
 //! The binary runs a server when it is invoked under that server's name, for example through a symlink named
 //! `apiserver`. It also runs a server when the first argument is the server's name, as in `squall apiserver serve`.
@@ -38,15 +38,14 @@ pub fn main(build: Build) -> ExitCode {
         return main(build);
     }
     match args.next() {
-        Some(name) if entry_point(&name).is_some() => exec_as(&name, args),
+        Some(name) if name == "ctl" || entry_point(&name).is_some() => exec_as(&name, args),
         _ => (build.cli)(),
     }
 }
 
-/// Returns the entry point of the program with this name.
+/// Returns the entry point of the server or simulator with this name.
 fn entry_point(name: &OsStr) -> Option<fn(Build) -> ExitCode> {
     match name.to_str()? {
-        "ctl" => Some(|build| (build.cli)()),
         "apiserver" => Some(|_| squall_apiserver::program::main()),
         "controller-manager" => Some(|_| squall_controller_manager::program::main()),
         "kubelet-sim" => Some(|_| squall_kubelet_sim::program::main()),

@@ -1,4 +1,4 @@
-//! The `squall-lite` binary: the servers, their client and the crash lab. It builds much faster than `squall`.
+//! The `ctl` binary: the servers, their client and the crash lab. It builds much faster than `squall`.
 
 use std::process::ExitCode;
 

@@ -12,7 +12,7 @@ use squall_tests::transcript::{Shell, Transcript};
 use squall_tests::{Ctl, Lab, Scratch, require};
 
 fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
+    squall_tests::walkthrough::in_repository("")
 }
 
 fn is_update() -> bool {

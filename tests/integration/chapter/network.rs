@@ -48,10 +48,10 @@ async fn own_client_is_cut_reset_and_slowed() -> Result<()> {
 async fn fault_holds_for_a_member_that_starts_or_resumes_later() -> Result<()> {
     let lab = Lab::with_size(1, 1, 0).await?;
     let ctl = lab.ctl()?;
-    for (before, after) in [("pause", "resume"), ("kill", "restart")] {
-        ctl.succeed(&format!("cluster {before} apiserver-0")).await?;
+    for signal in ["pause", "kill"] {
+        ctl.succeed(&format!("fault {signal} apiserver-0")).await?;
         ctl.succeed("fault cut client any").await?;
-        ctl.succeed(&format!("cluster {after} apiserver-0")).await?;
+        ctl.succeed("fault heal apiserver-0").await?;
         wait_for_error(&ctl, "get namespaces", "no response in time").await?;
         heal(&ctl, "bytes held back").await?;
     }
@@ -99,7 +99,7 @@ async fn member_without_a_quorum_says_so_and_clients_move_on() -> Result<()> {
     ensure!(code == 503 && status.to_string().contains("NoQuorum"), "{status}");
     lab.client.with_first_endpoint(2).failing_fast().kinds("").await?;
 
-    ctl.succeed("cluster kill apiserver-0").await?;
+    ctl.succeed("fault kill apiserver-0").await?;
     for command in ["get namespaces", "create configmap lost", "why"] {
         wait_for_error(&ctl, command, "fault heal --all").await?;
     }

@@ -66,7 +66,7 @@ async fn deleted_node_registers_again_only_when_its_kubelet_restarts() {
     .await
     .unwrap();
     assert!(nodes.get("node-1").await.unwrap_err().is_not_found());
-    lab.ctl().unwrap().succeed("cluster restart kubelet-1").await.unwrap();
+    lab.ctl().unwrap().succeed("fault restart kubelet-1").await.unwrap();
     wait_for("the node to register again", || async {
         let node = nodes.get("node-1").await.map_err(|error| error.to_string())?;
         let ready = node.status.conditions.iter().any(|c| c.r#type == "Ready" && c.status == "True");

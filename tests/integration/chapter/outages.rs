@@ -57,6 +57,7 @@ arms:
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_result_depends_on_the_outage_and_on_the_request() {
     for (fault, duration, step, flags, expected) in [
         (REFUSE, "2s", BEFORE_READ, "", HALF_DONE),

@@ -35,6 +35,7 @@ fn seconds(record: &Value) -> f64 {
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_deposed_leader_breaks_an_invariant_as_the_effect_of_its_fault() {
     let steps = format!(
         "{{fault: {{pause: controller-leader}}, name: frozen}}, {{sleep: 25s}}, {{heal: frozen}}, {{sleep: 1s}}, {UPDATE}, {ROLLED_OUT}, {{sleep: 15s}}"
@@ -53,6 +54,7 @@ async fn simulated_deposed_leader_breaks_an_invariant_as_the_effect_of_its_fault
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_watches_back_off_after_the_apiservers_were_down() {
     let steps = format!(
         "{{fault: {{kill: apiservers}}, name: down}}, {{sleep: 20s}}, {{heal: down}}, {{sleep: 2s}}, {UPDATE}, {ROLLED_OUT}"
@@ -64,6 +66,7 @@ async fn simulated_watches_back_off_after_the_apiservers_were_down() {
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_write_is_not_repeated_after_a_lost_response() {
     let steps = "{fault: {loseResponse: 'POST configmaps #1'}}, {ctl: 'create configmap once'}";
     let [repeated, failed] = simulate(steps, 1).await;
@@ -95,6 +98,7 @@ async fn write_waits_for_a_quorum_on_the_cluster_clock_and_counts_once() -> anyh
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_outage_of_the_apiservers_loses_requests_with_some_seeds() {
     // The book's app would hide most losses, because it serves until its grace period ends.
     let steps = r#"{ctl: 'set image deployment web kubia=nginx:1.26'}, {ctl: 'expose deployment web --port=80'},

@@ -17,6 +17,7 @@ arms:
 "#;
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_status_writes_do_not_make_a_command_fail() {
     let dir = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();

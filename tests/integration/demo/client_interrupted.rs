@@ -31,6 +31,7 @@ async fn client_interrupted_scenario_passes_and_writes_reports() {
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_report_leads_with_both_results() {
     let dir = tempfile::tempdir().unwrap();
     let output =

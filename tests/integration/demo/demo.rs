@@ -40,6 +40,7 @@ async fn demo_passes_and_reports_its_figures() {
 
 /// On a busy machine, the standby can take several times as long as usual to take over.
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_slow_takeover_loses_no_request() {
     let pause = "  - {fault: {pause: controller-standby}, for: 3500ms}\n  - ctl: set image";
     let scenario = include_str!("../../../crates/lab/lab/src/demo/demo.yaml")
@@ -47,7 +48,7 @@ async fn simulated_slow_takeover_loses_no_request() {
         .replace("  - ctl: set image", pause);
     assert!(scenario.contains(pause));
     let dir = tempfile::tempdir().unwrap();
-    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/careful");
+    let examples = squall_tests::walkthrough::in_repository("examples/careful");
     std::os::unix::fs::symlink(examples, dir.path().join("careful")).unwrap();
     std::fs::write(dir.path().join("slow.yaml"), scenario).unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();

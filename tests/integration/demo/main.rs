@@ -1,12 +1,12 @@
-//! Tests what a new user runs first, on real processes and in a simulation. `./check cluster` runs this suite and
-//! `chapter` on the binary of `cargo run`.
+//! Tests what a new user runs first, on real processes and in a simulation. This suite and `chapter` use only the
+//! binary of `cargo run`.
 
 mod busy_rollout;
 mod client_interrupted;
 mod demo;
-mod lite;
 mod readme;
 mod simulated;
+mod small_binary;
 
 use tokio::sync::Mutex;
 

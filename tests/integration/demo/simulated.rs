@@ -2,6 +2,8 @@
 
 use squall_tests::runs::{Workdir, outcome, reasons};
 
+use crate::SERIAL;
+
 const LINK_AND_LEADER_SCENARIOS: [&str; 11] = [
     "controller-killed",
     "controller-paused",
@@ -18,6 +20,7 @@ const LINK_AND_LEADER_SCENARIOS: [&str; 11] = [
 
 #[tokio::test]
 async fn expectation_outlasts_its_evidence_and_merge_needs_every_shard() {
+    let _serial = SERIAL.lock().await;
     let workdir = Workdir::new();
     let scenario = |expected: &str| {
         let text = format!(
@@ -53,6 +56,7 @@ async fn expectation_outlasts_its_evidence_and_merge_needs_every_shard() {
 
 #[tokio::test]
 async fn link_and_leader_scenarios_pass() {
+    let _serial = SERIAL.lock().await;
     let runs = Workdir::new().simulate(&format!("chaos run {}", LINK_AND_LEADER_SCENARIOS.join(" "))).await;
     assert_eq!(runs.records.len(), LINK_AND_LEADER_SCENARIOS.len());
     for record in &runs.records {

@@ -1,4 +1,5 @@
-//! Tests the all-in-one `squall` binary. One test runs it in a chroot that contains only the binary and `/proc`.
+//! Tests the all-in-one `squall` binary. One test runs it in a chroot that contains only the binary, its shared
+//! libraries and `/proc`.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -8,7 +9,7 @@ use std::process::{Command, Output};
 
 use squall_tests::{Ctl, require_some};
 
-/// A chroot with only the binary and `/proc`. Removed on drop.
+/// A chroot with only the binary, its shared libraries and `/proc`. Removed on drop.
 struct MinimalChroot(tempfile::TempDir);
 
 impl MinimalChroot {
@@ -17,6 +18,13 @@ impl MinimalChroot {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir(root.path().join("proc")).unwrap();
         fs::copy(program, root.path().join("squall")).unwrap();
+        // The binary of `./dist` needs no library, which `packaging/try` checks.
+        let libraries = String::from_utf8(Command::new("ldd").arg(program).output().unwrap().stdout).unwrap();
+        for library in libraries.split_whitespace().filter_map(|word| word.strip_prefix('/')) {
+            let copy = root.path().join(library);
+            fs::create_dir_all(copy.parent().unwrap()).unwrap();
+            fs::copy(Path::new("/").join(library), copy).unwrap();
+        }
         let mounted = Command::new("mount").args(["--bind", "/proc"]).arg(root.path().join("proc")).status();
         mounted.is_ok_and(|status| status.success()).then(|| Self(root))
     }

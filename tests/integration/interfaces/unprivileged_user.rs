@@ -21,7 +21,7 @@ const PYTHON_SERVER: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/pr
 
 /// Makes the binaries accessible to all users, because the checkout may be in a private home directory.
 fn share_binaries(from: &Path, to: &Path) {
-    for binary in ["apiserver", "controller-manager", "kubelet-sim", "ctl"] {
+    for binary in ["apiserver", "controller-manager", "kubelet-sim", "ctl", "squall"] {
         fs::hard_link(from.join(binary), to.join(binary))
             .or_else(|_| fs::copy(from.join(binary), to.join(binary)).map(drop))
             .unwrap();

@@ -16,34 +16,33 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 }
 
 #[test]
-fn lite_binary_does_not_compile_the_tools() {
+fn ctl_does_not_compile_the_tools() {
     let packages = packages(&["--package=squall-lite", "--edges=normal"]);
     let has = |name: &str| packages.iter().any(|package| package.starts_with(&format!("squall-{name}")));
     assert!(has("apiserver"));
     for name in ["application", "bench", "explore", "manifest", "remote"] {
-        assert!(!has(name), "squall-lite depends on squall-{name}");
+        assert!(!has(name), "ctl depends on squall-{name}");
     }
 }
 
 #[test]
-fn all_tiers_of_tests_share_one_build() {
-    let different = &packages(&["--package=squall"]) - &packages(&["--workspace"]);
-    assert!(different.is_empty(), "a test needs more features; enable them in squall/Cargo.toml: {different:#?}");
+fn cargo_test_reuses_the_build_of_cargo_run() {
+    let name = |package: &str| package.split('|').next().map(str::to_owned);
+    let in_ctl: BTreeSet<_> =
+        packages(&["--package=squall-lite", "--edges=no-dev"]).iter().map(|it| name(it)).collect();
+    let mut different = &packages(&["--edges=no-dev"]) - &packages(&[]);
+    different.retain(|package| in_ctl.contains(&name(package)));
+    assert!(different.is_empty(), "a test needs more features; enable them in Cargo.toml: {different:#?}");
 }
 
 #[test]
-fn tests_reuse_the_macros_of_the_first_build() {
-    let mut different = &packages(&["--edges=no-dev"]) - &packages(&["--workspace"]);
-    different.retain(|package| ["proc-macro2 ", "quote ", "syn "].iter().any(|name| package.starts_with(name)));
-    assert!(different.is_empty(), "a test needs more features; enable them in squall/lite/Cargo.toml: {different:#?}");
-}
-
-#[test]
-fn cluster_tests_reuse_the_first_build() {
-    let tested = packages(&["--package=squall-lite", "--package=squall-ctl", "--package=squall-tests"]);
-    let mut different = &packages(&["--edges=no-dev"]) - &tested;
-    different.retain(|package| !["squall ", "squall-application "].iter().any(|name| package.starts_with(name)));
-    assert!(different.is_empty(), "\"./check cluster\" would compile these again: {different:#?}");
+fn tests_of_one_package_share_the_build_of_cargo_test() {
+    let pinned = packages(&["--package=squall"]);
+    let others = ["decoders", "simulation"].map(|name| format!("--package=squall-{name}"));
+    for selection in [Vec::new(), others.iter().map(String::as_str).chain(["--package=squall"]).collect()] {
+        let different = &pinned - &packages(&selection);
+        assert!(different.is_empty(), "a test needs more features; enable them in squall/Cargo.toml: {different:#?}");
+    }
 }
 
 #[test]

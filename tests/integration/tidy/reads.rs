@@ -42,14 +42,14 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
 ];
 
 /// The ends of the paths of modules that are compiled only for tests.
-const TEST_MODULES: [&str; 5] =
-    ["tests.rs", "argo_rollout/traces.rs", "earlier_releases.rs", "manifest-model/src/table.rs", "testing/server.rs"];
+const TEST_MODULES: [&str; 4] =
+    ["tests.rs", "argo_rollout/traces.rs", "manifest-model/src/table.rs", "testing/server.rs"];
 
 #[test]
 fn whole_files_are_read_with_a_limit() {
     let mut unlimited = BTreeSet::new();
     let mut unused = BTreeSet::from_iter(EXCEPTIONS);
-    let crates = crate_table().into_keys().filter(|name| !name.starts_with("tests"));
+    let crates = crate_table().into_keys().filter(|name| !name.starts_with("tests") && name != "xtask");
     for path in crates.flat_map(|name| sources(&root().join(name).join("src"))) {
         let file = path.strip_prefix(root()).unwrap().to_str().unwrap();
         if TEST_MODULES.iter().any(|end| file.ends_with(end)) {

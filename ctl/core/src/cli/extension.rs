@@ -1,4 +1,4 @@
-//! What the full command line adds to this crate. `squall-lite` runs without it.
+//! What the full command line adds to this crate. The `ctl` binary runs without it.
 
 use std::path::PathBuf;
 use std::sync::Arc;

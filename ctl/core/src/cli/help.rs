@@ -136,8 +136,8 @@ fn template(command: &Command, extension: Option<&Extension>) -> String {
     for (heading, names) in KUBECTL_GROUPS {
         writeln!(text, "  {heading:width$}  {literal}{}{literal:#}", names.join(", ")).unwrap_or_default();
     }
-    let how = if own_name() == "ctl" { String::new() } else { format!(", or \"{} NAME\"", own_name()) };
-    writeln!(text, "\n{header}Components{header:#} (separate binaries{how}):").unwrap_or_default();
+    writeln!(text, "\n{header}Components{header:#} (separate binaries, or \"{} NAME\"):", own_name())
+        .unwrap_or_default();
     for (name, about) in COMPONENTS {
         writeln!(text, "  {literal}{name:18}{literal:#}  {about}").unwrap_or_default();
     }

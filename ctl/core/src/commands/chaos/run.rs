@@ -5,7 +5,7 @@ use std::path::Path;
 use serde_json::json;
 use squall_cluster::{TimingProfile, check_images};
 use squall_lab::runner::Backend;
-use squall_lab::scenario::{Scenario, built_in, command_line};
+use squall_lab::scenario::{Scenario, Step, built_in, command_line};
 use squall_server::faults::mutants;
 
 use super::job::{Files, Job};
@@ -13,6 +13,7 @@ use super::outputs::{self, Results};
 use super::{batch, find, usage_error};
 use crate::cli::{ChaosRunArgs, FaultNumber, Seeds};
 use crate::failure::Failure;
+use crate::full_binary;
 use crate::interruption::Interruption;
 use crate::output::line_error;
 
@@ -70,6 +71,9 @@ fn select(args: &ChaosRunArgs) -> Result<Vec<Selected>, Failure> {
             false => scenario,
         };
         scenario.cluster.recovery = args.recovery.unwrap_or(scenario.cluster.recovery);
+        if scenario.arms.iter().flat_map(|arm| arm.all_steps()).any(|step| matches!(step, Step::Application(_))) {
+            full_binary::hand_over()?;
+        }
         if args.backend == Backend::Simulation
             && let Some(reason) = scenario.needs_processes()
         {

@@ -1,1 +1,0 @@
-"""Compares the public crates with those of earlier releases."""
