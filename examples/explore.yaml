@@ -1,4 +1,4 @@
-# Steps that test Squall's Deployment and ReplicaSet controllers: squall explore --own examples/explore.yaml
+# Steps that test Squall's Deployment and ReplicaSet controllers: squall explore --builtin examples/explore.yaml
 # docs/reference/explore.md shows how to test the controllers of Kubernetes instead.
 steps:
 - - apiVersion: apps/v1

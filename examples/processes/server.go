@@ -31,8 +31,7 @@ func main() {
 	}()
 	fmt.Println("listening")
 	<-sigterm
-	// MENDED is the earlier name of FIXED.
-	if os.Getenv("FIXED") == "" && os.Getenv("MENDED") == "" {
+	if os.Getenv("FIXED") == "" {
 		fmt.Println("received SIGTERM: exiting")
 		return
 	}

@@ -41,8 +41,7 @@ def main() -> None:
     """Serve until shut down."""
     address = (os.environ.get("POD_IP", "127.0.0.1"), int(os.environ.get("PORT", "8080")))
     with Server(address, Handler) as server:
-        # MENDED is the earlier name of FIXED.
-        if os.environ.get("FIXED") or os.environ.get("MENDED"):
+        if os.environ.get("FIXED"):
             signal.signal(signal.SIGTERM, lambda *_: threading.Timer(2, server.shutdown).start())
         print("listening", flush=True)
         server.serve_forever(poll_interval=0.1)

@@ -10,8 +10,7 @@ use std::{env, thread};
 fn main() -> Result<()> {
     let variable = |name| env::var(name).unwrap_or_default();
     let listen = || TcpListener::bind(format!("{}:{}", variable("POD_IP"), variable("PORT")));
-    // `MENDED` is the earlier name of `FIXED`.
-    let is_fixed = !variable("FIXED").is_empty() || !variable("MENDED").is_empty();
+    let is_fixed = !variable("FIXED").is_empty();
     let early = if is_fixed { Some(listen()?) } else { None };
     println!("filling the cache");
     thread::sleep(Duration::from_millis(300));

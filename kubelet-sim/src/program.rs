@@ -65,7 +65,7 @@ enum Role {
     #[command(hide = true)]
     Client(ClientFlags),
     /// Run the sandbox supervisor for the runtime connected to standard input
-    #[command(alias = "keeper", hide = true)]
+    #[command(hide = true)]
     Supervisor,
     /// Enter a sandbox and execute a program (started by the supervisor)
     #[command(hide = true)]

@@ -25,7 +25,6 @@
 // This crate reads untrusted numbers, so unchecked arithmetic is not allowed.
 #![warn(clippy::arithmetic_side_effects)]
 
-mod compat;
 pub mod definitions;
 pub mod described;
 pub mod json;

@@ -109,6 +109,15 @@ const COMMIT_3031791: Release = Release {
     newly_running: &[],
 };
 
+const COMMIT_45E38A3: Release = Release {
+    name: "45e38a3",
+    dir: "squall-45e38a3",
+    snapshot: "45e38a3.snapshot",
+    deployment: "web",
+    queries: &[("get cm settings -o jsonpath={.data.a}", "3")],
+    newly_running: &[],
+};
+
 impl Release {
     /// Unpacks the files of the release.
     fn unpack(&self) -> (Scratch, Ctl) {
@@ -138,7 +147,8 @@ impl Release {
     }
 
     async fn namespace(&self, ctl: &Ctl, dir: &str) -> String {
-        let query = "get deployment -A -o jsonpath={.items[0].metadata.namespace}";
+        let query =
+            "get configmaps -A --field-selector metadata.name=settings -o jsonpath={.items[0].metadata.namespace}";
         ctl.succeed(&format!("{query} --kubeconfig {dir}/kubeconfig")).await.unwrap().stdout
     }
 
@@ -215,6 +225,34 @@ async fn cluster_from_3031791_loads_with_its_fault() {
     let image = format!("get pods -n shop -l app=tool -o jsonpath={{.items[*].spec.containers[0].image}} --dir {dir}");
     ctl.wait_for_value(&image, "luksa/kubia:v1").await.unwrap();
     ctl.succeed(&format!("cluster down --dir {dir} --delete")).await.unwrap();
+}
+
+#[tokio::test]
+async fn cluster_from_45e38a3_loads_with_its_journal_and_ledger() {
+    let _serial = SERIAL.lock().await;
+    let (_scratch, ctl) = COMMIT_45E38A3.unpack();
+    let dir = COMMIT_45E38A3.dir;
+    COMMIT_45E38A3.assert_opens(&ctl, dir).await;
+    let run = async |command: &str| ctl.succeed(&format!("{command} --dir {dir}")).await.unwrap().stdout;
+    assert_eq!(run("get cm settings -n shop --at 146 -o jsonpath={.data.a}").await, "2");
+    let faults = run("fault list").await;
+    assert!(faults.contains("fail-1") && faults.lines().count() == 2, "{faults}");
+    run("fault heal fail-1").await;
+    let image = format!("get pods -l app=tool -o jsonpath={{.items[*].spec.containers[0].image}} --dir {dir}");
+    ctl.wait_for_value(&image, "luksa/kubia:v1").await.unwrap();
+    run("cluster down --delete").await;
+    ctl.succeed(&format!("snapshot restore {} --dir restored", COMMIT_45E38A3.snapshot)).await.unwrap();
+    COMMIT_45E38A3.assert_opens(&ctl, "restored").await;
+    ctl.succeed("cluster down --dir restored --delete").await.unwrap();
+}
+
+#[tokio::test]
+async fn sweep_results_of_version_1_are_merged() {
+    let (scratch, ctl) = COMMIT_45E38A3.unpack();
+    let output = ctl.run("chaos merge sweep/1.json sweep/2.json -o json").await.unwrap();
+    let merged: Value = serde_json::from_str(&output.stdout).unwrap();
+    let stored = std::fs::read(scratch.path().join("sweep/merged.json")).unwrap();
+    assert_eq!(merged["updates"], serde_json::from_slice::<Value>(&stored).unwrap()["updates"]);
 }
 
 #[tokio::test]

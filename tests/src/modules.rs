@@ -147,9 +147,7 @@ impl Graph {
             first.is_none_or(|name| !foreign.contains(name))
         };
         let mut uses = BTreeMap::new();
-        // A `compat` module holds only deprecated aliases, so its imports are not dependencies.
-        let is_compat = |module: &Module| module.iter().any(|name| name == "compat");
-        for (module, file) in files.iter().filter(|(module, _)| !is_compat(module)) {
+        for (module, file) in &files {
             let is_child = |other: &&Module| other.len() == module.len() + 1 && other.starts_with(module);
             let children = files.keys().filter(is_child).filter_map(|child| child.last().cloned()).collect();
             let used = paths(&production_code(file), &children)
@@ -241,15 +239,6 @@ mod tests {
         let path = dir.join(file);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
-    }
-
-    #[test]
-    fn imports_of_compat_modules_are_ignored() {
-        let dir = tempfile::tempdir().unwrap();
-        write(dir.path(), "lib.rs", "mod a;\nmod compat;\npub use a::New;\n");
-        write(dir.path(), "a/mod.rs", "pub use crate::compat::a::*;\n");
-        write(dir.path(), "compat.rs", "pub mod a { pub type Old = crate::a::New; }\n");
-        assert_eq!(Graph::read(dir.path()).cycles(), [""; 0]);
     }
 
     #[test]

@@ -104,7 +104,6 @@ pub fn vote_request_from_proto(request: proto::VoteRequest) -> io::Result<VoteRe
     Ok(VoteRequest {
         vote: vote_from_proto(request.vote)?,
         last_log_id: log_id_from_proto(request.last)?,
-        // An earlier release sends only the flag. Its request then counts as an ordinary election, which is safe.
         leadership_transfer_from: request.transfer_from.map(|vote| vote_from_proto(Some(vote))).transpose()?,
     })
 }

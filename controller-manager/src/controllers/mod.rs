@@ -114,9 +114,6 @@ const CONTROLLERS: &[(&str, StartFn)] = &[
     }),
 ];
 
-/// The name of a former controller whose work the apiservers now do. The name is still accepted for compatibility.
-const MOVED_CONTROLLER: &str = "customresourcedefinition-controller";
-
 /// The name of the controller that serves Ingresses and Gateways. It is not in [`CONTROLLERS`], because standby
 /// replicas run it too.
 pub(crate) const INGRESS_CONTROLLER: &str = "ingress-controller";
@@ -125,8 +122,7 @@ pub(crate) const INGRESS_CONTROLLER: &str = "ingress-controller";
 /// `-NAME` to exclude a controller. Fails if a pattern names an unknown controller.
 pub fn select(patterns: &[String]) -> Result<Vec<StartFn>, String> {
     let is_known = |pattern: &str| {
-        ["*", MOVED_CONTROLLER, INGRESS_CONTROLLER].contains(&pattern)
-            || CONTROLLERS.iter().any(|(name, _)| *name == pattern)
+        ["*", INGRESS_CONTROLLER].contains(&pattern) || CONTROLLERS.iter().any(|(name, _)| *name == pattern)
     };
     if let Some(unknown) = patterns.iter().find(|pattern| !is_known(pattern.strip_prefix('-').unwrap_or(pattern))) {
         let names: Vec<&str> = CONTROLLERS.iter().map(|(name, _)| *name).chain([INGRESS_CONTROLLER]).collect();
@@ -158,11 +154,6 @@ mod tests {
         assert_eq!(count(&["scheduler", "namespace-controller"]), Ok(2));
         assert_eq!(count(&["-scheduler"]), Ok(0));
         assert_eq!(count(&["*", "-ingress-controller"]), Ok(all));
-        assert_eq!(
-            count(&["customresourcedefinition-controller", "scheduler"]),
-            Ok(1),
-            "a name from an earlier release"
-        );
         assert!(count(&["*", "-other"]).unwrap_err().starts_with("\"-other\" is not in the list of known controllers"));
     }
 }

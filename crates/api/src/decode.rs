@@ -21,9 +21,6 @@ use crate::kinds::{Kind, Object, Version};
 use crate::quantity;
 use crate::structural::{Root, prune};
 
-#[doc(hidden)]
-pub use crate::compat::decode::*;
-
 /// How to treat unknown fields (the API's `fieldValidation`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum FieldValidation {

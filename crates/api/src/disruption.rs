@@ -19,9 +19,6 @@ use crate::meta::controller_of;
 use crate::timing::left;
 use crate::{Error, Kind, Object};
 
-#[doc(hidden)]
-pub use crate::compat::disruption::*;
-
 const DISRUPTION_ALLOWED: &str = "DisruptionAllowed";
 const SYNC_FAILED: &str = "SyncFailed";
 /// How long a pod in `disruptedPods` counts as disrupted while it has not been deleted (Kubernetes: `DeletionTimeout`).

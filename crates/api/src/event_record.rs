@@ -5,9 +5,6 @@ use crate::kinds::OneKind;
 use crate::metav1::v1::ObjectMeta;
 use crate::{KindInfo, Object};
 
-#[doc(hidden)]
-pub use crate::compat::event_record::*;
-
 /// The type of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum EventType {

@@ -39,7 +39,6 @@ mod annotations;
 pub mod apply;
 pub mod attachment;
 pub mod author;
-mod compat;
 pub mod config_source;
 pub mod controller_revision;
 pub mod counts;
@@ -89,6 +88,3 @@ pub use squall_proto::{
     apiextensions, apiregistration, apps, authentication, authorization, autoscaling, batch, coordination, core,
     discovery, intstr, meta as metav1, policy, rbac, resource, runtime, schema,
 };
-
-#[doc(hidden)]
-pub use compat::root::*;

@@ -5,9 +5,6 @@ use std::sync::{Arc, OnceLock};
 use crate::yaml;
 pub use crate::yaml::DuplicateKey;
 
-#[doc(hidden)]
-pub use crate::compat::location::*;
-
 /// The location of a document in its file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct SourceLocation {

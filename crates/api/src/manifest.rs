@@ -10,9 +10,6 @@ use crate::location::SourceLocation;
 pub use crate::yaml::Footprint;
 use crate::{duplicates, yaml};
 
-#[doc(hidden)]
-pub use crate::compat::manifest::*;
-
 /// The maximum file size. A bundle of large CRDs is about 4 MiB. Larger files are rejected without being parsed.
 const MAX_BYTES: usize = 16 << 20;
 /// The maximum length of the `apiVersion` and the `kind` of a typed list together. Each item gets a copy of them.

@@ -8,9 +8,6 @@ use crate::finalizers::AllowedNames;
 use crate::kinds::{Kind, OneKind, Scope};
 use crate::{annotations, finalizers, names};
 
-#[doc(hidden)]
-pub use crate::compat::meta::*;
-
 /// The API groups whose objects may have finalizers with any valid name, like custom resources. Kubernetes does not
 /// apply its standard finalizer check to these groups.
 const ANY_FINALIZER_GROUPS: [&str; 6] = [

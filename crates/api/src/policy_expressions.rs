@@ -6,9 +6,6 @@ use std::sync::{Arc, LazyLock};
 
 use crate::cel::{Declaration, Field, ListKind, Program, Shape, Variable};
 
-#[doc(hidden)]
-pub use crate::compat::policy_expressions::*;
-
 /// The variable for the new object, which is null on delete.
 pub const OBJECT: &str = "object";
 /// The variable for the old object, which is null on create.

@@ -43,7 +43,6 @@ mod bearer;
 mod cache;
 mod call;
 mod client;
-mod compat;
 mod correlate;
 mod election;
 mod endpoints;
@@ -87,6 +86,3 @@ pub use squall_proto::squall::journal::v1::Shown;
 pub use status::api_error;
 pub use wait::{TimedOut, WAIT_TIMEOUT, wait_for};
 pub use watch::{Event, Selection, Watch};
-
-#[doc(hidden)]
-pub use compat::root::*;

@@ -43,7 +43,6 @@ mod clients;
 mod cluster;
 mod cluster_dir;
 mod command;
-mod compat;
 mod creation;
 mod description;
 mod discovery;
@@ -105,6 +104,3 @@ pub use reservation::{Created, remove_unused_records};
 pub use snapshots::snapshot_summary;
 pub use squall_server::flags::{Part, ProcessImages, Recovery, SnapshotSummary, TimingProfile};
 pub use usage::{ThreadTime, Usage};
-
-#[doc(hidden)]
-pub use compat::root::*;

@@ -108,13 +108,7 @@ impl Cluster {
             match client.sync_links().await {
                 Ok(reply) => return Ok(reply.effects),
                 Err(_) if start.elapsed() < CONFIRM_TIMEOUT => sleep(RETRY_DELAY).await,
-                Err(error) => {
-                    return Err(error).with_context(|| {
-                        format!(
-                            "{member} does not apply link faults; restart the cluster if an earlier release started it"
-                        )
-                    });
-                }
+                Err(error) => return Err(error).with_context(|| format!("{member} does not apply link faults")),
             }
         }
         Ok(BTreeMap::new())

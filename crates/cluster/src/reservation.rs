@@ -16,7 +16,6 @@
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
-use std::net::SocketAddr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
@@ -28,7 +27,7 @@ use squall_platform::process::ProcessLocal;
 use squall_server::ports::{self, Obstacle};
 use tokio::net::TcpSocket;
 
-use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network, PORT};
+use crate::addresses::{MAX_NODES, Network, PORT};
 use crate::description::Description;
 use crate::discovery::working_in;
 use crate::guard::{check_owner, open_lock, user_temp_dir, user_temp_path};
@@ -126,7 +125,7 @@ impl Registry {
                 if (include_stopped || !file.has_owner()?)
                     && file.try_lock()?
                     && let Some(claim) = network.claim()
-                    && network.is_unused()
+                    && !network.is_held()
                 {
                     return file.into_reservation(owner, Some(claim));
                 }
@@ -140,7 +139,7 @@ impl Registry {
         ensure!(nodes <= MAX_NODES || network.is_wide(), "{network} has addresses for {MAX_NODES} nodes, not {nodes}");
         check_api_port()?;
         let file = self.open(network)?;
-        ensure!(file.try_lock()? && network.is_unused(), "the addresses {network} are in use by another cluster");
+        ensure!(file.try_lock()? && !network.is_held(), "the addresses {network} are in use by another cluster");
         // The claim is optional here, because a forked child may briefly keep that of an earlier reservation.
         file.into_reservation(owner, network.claim())
     }
@@ -252,13 +251,6 @@ impl Network {
     fn is_held(self) -> bool {
         self.anchor().and_then(ports::bound).is_some()
     }
-
-    /// Returns whether no cluster runs in the network. The members of an earlier release hold nothing, so this also looks
-    /// for the listeners of apiservers.
-    fn is_unused(self) -> bool {
-        let port = ports::choose(self.any_apiserver(PORT)).port();
-        !self.is_held() && (0..MAX_EVER_APISERVERS).all(|index| probe((self.apiserver_ip(index), port).into()).is_ok())
-    }
 }
 
 /// Checks that the members that hold a network, if any, are those of the cluster in `dir`.
@@ -282,19 +274,9 @@ fn check_api_port() -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Binds a socket, which fails if something listens at the address. The socket itself does not listen. It therefore
-/// cannot block an apiserver that is starting, even if a forked child inherits the socket.
-fn probe(address: SocketAddr) -> io::Result<TcpSocket> {
-    let socket = TcpSocket::new_v4()?;
-    socket.set_reuseaddr(true)?;
-    socket.bind(address)?;
-    Ok(socket)
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
-    use std::net::TcpListener;
     use std::thread;
 
     use super::*;
@@ -424,13 +406,5 @@ mod tests {
         let _inherited = file.file.try_clone().unwrap();
         drop(file);
         machine.registry().reserve(network, 3, Path::new("new")).unwrap();
-    }
-
-    #[test]
-    fn probe_detects_a_listener_and_does_not_block_one() {
-        let first = probe(([127, 61, 0, 1], 0).into()).unwrap();
-        let address = first.local_addr().unwrap();
-        let _apiserver = TcpListener::bind(address).unwrap();
-        probe(address).unwrap_err();
     }
 }

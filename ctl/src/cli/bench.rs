@@ -166,7 +166,7 @@ pub struct BenchRolloutArgs {
     ///
     /// This comparison replaces the rollout benchmark. The kinds take turns in one cluster, for three rounds. Each kind
     /// creates the same number of pods.
-    #[arg(long = "compare-with", alias = "beside", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
+    #[arg(long = "compare-with", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
     pub compare_with: Vec<workloads::Workload>,
     /// Give each node its own kubelet process and runtime process
     ///

@@ -20,7 +20,7 @@ pub struct ExploreArgs {
     #[arg(value_name = "PROGRAM")]
     pub program: Vec<String>,
     /// Test Squall's built-in controllers
-    #[arg(long = "builtin", alias = "own")]
+    #[arg(long = "builtin")]
     pub builtin: bool,
     /// Manifests to apply [default: the project's CRDs and their custom resources]
     ///
@@ -43,14 +43,14 @@ pub struct ExploreArgs {
     /// Treat the cluster as settled after this long without a change [default: 1s]
     ///
     /// Each step waits for the cluster to settle before the next step starts.
-    #[arg(long = "settle-time", alias = "quiet", value_name = "DURATION", value_parser = duration::parse)]
+    #[arg(long = "settle-time", value_name = "DURATION", value_parser = duration::parse)]
     pub settle_time: Option<Duration>,
     /// How long the controller may stay idle before a step fails [default: 10s]
     ///
     /// After a fault, each step must end with the same cluster state as in the run without faults. If the objects still
     /// differ and the controller does nothing for this long, the step fails. Set this timeout above the controller's
     /// startup time and retry backoff.
-    #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)]
+    #[arg(long = "idle-timeout", value_name = "DURATION", value_parser = duration::parse)]
     pub idle_timeout: Option<Duration>,
     /// Generate explore.yaml from a run without faults, and exit
     #[arg(long)]
@@ -73,7 +73,7 @@ pub struct ExploreArgs {
     #[arg(long, value_name = "NUMBER")]
     pub plans: Option<usize>,
     /// Stop starting new fault plans after this long
-    #[arg(long, alias = "time", value_name = "DURATION", value_parser = duration::parse)]
+    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     pub time_limit: Option<Duration>,
     /// Report each finding without looking for fewer steps that reproduce it
     #[arg(long)]

@@ -1,8 +1,6 @@
 //! The arguments of the tools. Their names and descriptions are in [`squall_ctl_core::cli::Command`].
 
 mod bench;
-#[cfg(test)]
-mod earlier_releases;
 mod explore;
 #[cfg(test)]
 mod reference;

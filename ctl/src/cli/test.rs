@@ -58,7 +58,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "NAME", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
     /// Write each check's scenario and files to this directory, and exit
-    #[arg(long, alias = "keep", value_name = "DIR")]
+    #[arg(long, value_name = "DIR")]
     pub export: Option<PathBuf>,
     /// Generate a squall.yaml project file for the manifests that are found, print a CI workflow, and exit
     #[arg(long, conflicts_with_all = ["explain", "export"])]
@@ -218,7 +218,7 @@ pub struct TestArgs {
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub markdown: Option<PathBuf>,
     /// Write all objects to a new file, with the verified fixes applied
-    #[arg(long, alias = "mended", value_name = "FILE", help_heading = OUTPUT)]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub fixed: Option<PathBuf>,
     /// Make the verified fixes in your manifests, chart values and overlays
     ///
@@ -315,7 +315,6 @@ pub enum FailOn {
     /// Errors
     Errors,
     /// Only errors with a verified fix
-    #[value(alias = "mendable")]
     Fixable,
     /// Never fail because of findings
     Never,

@@ -80,8 +80,7 @@ impl NetworkPolicies {
         drop(self.coverage.subscribe().wait_for(is_covered).await);
     }
 
-    /// Watches the policies and updates the rules. If the apiserver rejects a watch, as one of an earlier release does,
-    /// pods run without policies.
+    /// Watches the policies and updates the rules. If the apiserver rejects a watch, pods run without policies.
     pub async fn follow(&self, client: &Client) -> Infallible {
         loop {
             if let Some(kind) = Kind::find("networking.k8s.io", "networkpolicies") {
@@ -204,10 +203,9 @@ impl NetworkPolicies {
     }
 }
 
-/// Returns whether sending the same rules again cannot succeed. The runtime of an earlier release has no firewall, and
-/// rules can exceed the maximum size of a message.
+/// Returns whether sending the same rules again cannot succeed, as when they exceed the maximum size of a message.
 fn is_permanent(status: &Status) -> bool {
-    matches!(status.code(), Code::Unimplemented | Code::OutOfRange | Code::InvalidArgument)
+    matches!(status.code(), Code::OutOfRange | Code::InvalidArgument)
 }
 
 /// Returns whether the rules depend on this change. Most changes only affect a pod's conditions.

@@ -77,7 +77,7 @@ class Cluster(Lab):
         super().__init__(folder or new_folder())
         pid = end_with or os.getpid()
         self._process = subprocess.Popen(
-            [program(), "cluster", "up", f"--dir={self.folder}", f"--end-with={pid}", *flags],
+            [program(), "cluster", "up", f"--dir={self.folder}", f"--exit-with={pid}", *flags],
             stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,

@@ -15,8 +15,5 @@ pub(crate) use raw::{raw_to_value, value_to_raw};
 pub use read::{from_base64, message_bytes, to_protobuf};
 pub use write::{Extent, JsonView, from_protobuf};
 
-#[doc(hidden)]
-pub use crate::compat::json::*;
-
 /// The fields of an object by their JSON names.
 pub type Fields = Map<String, Value>;

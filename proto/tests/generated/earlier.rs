@@ -73,22 +73,3 @@ fn messages_of_earlier_releases_are_supported() {
     }
     assert!(releases >= 2, "the release lists are missing");
 }
-
-/// Each line of a list has the import path of a file, and the first message or service that it defined.
-#[test]
-fn import_paths_of_earlier_releases_are_supported() {
-    let lists = std::fs::read_dir(RELEASES_DIR).unwrap().map(|entry| entry.unwrap().path());
-    let lists = lists.filter(|list| list.extension().is_some_and(|extension| extension == "protos"));
-    let text: String = lists.map(|list| std::fs::read_to_string(list).unwrap()).collect();
-    let files = Vec::from_iter(text.lines().map(|line| line.split_once(' ').unwrap()));
-    assert!(files.len() > 120, "the release lists are missing");
-    let pool = load(Vec::from_iter(files.iter().map(|(path, _)| (*path).to_owned())).iter()).unwrap();
-    for (path, name) in files {
-        let file = pool.get_file_by_name(path).unwrap();
-        let mut visible = file.public_dependencies().chain([file.clone()]);
-        let defines = |file: prost_reflect::FileDescriptor| {
-            file.messages().any(|it| it.full_name() == name) || file.services().any(|it| it.full_name() == name)
-        };
-        assert!(visible.any(defines), "{path} no longer provides {name}");
-    }
-}

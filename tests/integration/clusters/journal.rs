@@ -58,11 +58,11 @@ async fn every_apiserver_journals_every_change_across_crashes() {
     .await
     .unwrap();
     for index in 0..3 {
-        ctl.succeed(&format!("cluster kill apiserver-{index}")).await.unwrap();
+        ctl.succeed(&format!("fault kill apiserver-{index}")).await.unwrap();
         let applied = ctl.run_with_input("apply -f -", &gate(index + 1)).await.unwrap();
         assert_eq!(applied.code, 0, "{applied:?}");
         ctl.succeed(&format!("create deployment web-{index} --image=luksa/kubia:v1")).await.unwrap();
-        ctl.succeed(&format!("cluster restart apiserver-{index}")).await.unwrap();
+        ctl.succeed(&format!("fault heal apiserver-{index}")).await.unwrap();
     }
 
     let entry = Kubeconfig::read(&dir.path().join(".squall/kubeconfig")).unwrap().current().unwrap();

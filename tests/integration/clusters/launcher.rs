@@ -51,7 +51,7 @@ async fn cluster_up_reuses_detached_members() {
     assert_eq!(before.len(), 4, "{before:?}");
     ctl.succeed(up).await.unwrap();
     assert_eq!(running_members(&ctl).await.unwrap(), before);
-    assert_eq!(ctl.run("cluster kill kubelet-0").await.unwrap().stdout, "kubelet-0 killed\n");
+    ctl.succeed("fault kill kubelet-0").await.unwrap();
     ctl.succeed(up).await.unwrap();
     let after = running_members(&ctl).await.unwrap();
     assert_eq!(after.iter().zip(&before).filter(|(one, other)| one != other).count(), 1, "only the kubelet is new");

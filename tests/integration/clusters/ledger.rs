@@ -33,11 +33,10 @@ fn command(random: &mut Rng) -> (String, Option<Duration>) {
         7..12 => format!("{fault} --name timed-{name} --for {}ms", random.u32(1..600)),
         12 => format!("fault heal {name}"),
         13 => format!("fault heal timed-{name}"),
-        14 => format!("fault heal {member}"),
+        14 | 19 => format!("fault heal {member}"),
         15 => "fault heal --all".to_owned(),
-        16 | 17 => format!("cluster restart {member}"),
-        18 => "cluster down".to_owned(),
-        _ => format!("cluster resume {member}"),
+        16 | 17 => format!("fault restart {member}"),
+        _ => "cluster down".to_owned(),
     };
     (line, (random.u8(..3) == 0).then(|| Duration::from_millis(random.u64(..200))))
 }
@@ -200,19 +199,6 @@ async fn healing_ends_a_delay_that_has_begun() -> Result<()> {
         ctl.succeed("fault heal --all").await?;
         ensure!(write.wait().await?.success(), "{fault}");
     }
-    Ok(())
-}
-
-#[tokio::test]
-async fn role_is_resumed_in_whoever_was_frozen() -> Result<()> {
-    let lab = Lab::with_size(3, 1, 0).await?;
-    let ctl = lab.ctl()?;
-    ctl.succeed("cluster pause raft-follower").await?;
-    ensure!(ctl.run("cluster resume raft-leader").await?.stderr.contains("raft-leader is not frozen, but"));
-    ctl.succeed("fault heal --all").await?;
-    let paused = ctl.succeed("cluster pause raft-leader").await?.stdout;
-    let resumed = ctl.succeed("cluster resume raft-leader").await?.stdout;
-    ensure!(resumed == paused.replace("paused", "resumed") && listed(&ctl).await?.is_empty(), "{paused} {resumed}");
     Ok(())
 }
 

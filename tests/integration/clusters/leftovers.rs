@@ -42,7 +42,7 @@ async fn failed_up_stops_only_the_processes_it_started() {
     let (dir, ctl) = Scratch::new().unwrap();
     ctl.succeed(UP).await.unwrap();
     let mut healthy = running_members(&ctl).await.unwrap();
-    ctl.succeed("cluster kill kubelet-0").await.unwrap();
+    ctl.succeed("fault kill kubelet-0").await.unwrap();
     healthy.remove("kubelet-0");
     fs::remove_file(dir.path().join(".squall/pki/kubelet-0.crt")).unwrap();
 
@@ -61,13 +61,13 @@ async fn up_fails_if_a_member_is_paused() {
     ctl.succeed(UP).await.unwrap();
     let before = running_members(&ctl).await.unwrap();
     for member in ["runtime-0", "controller-manager-0", "apiserver-0"] {
-        ctl.succeed(&format!("cluster pause {member}")).await.unwrap();
+        ctl.succeed(&format!("fault pause {member}")).await.unwrap();
         let output = ctl.run(UP).await.unwrap();
         assert_eq!(output.code, 1, "{output:?}");
         let fault = format!("the fault pause-1 (pause {member}) is active, and \"ctl fault heal pause-1\" ends it");
         assert_eq!(output.stderr, format!("error: {member} is paused; {fault}\n"));
         assert_eq!(running_members(&ctl).await.unwrap(), before);
-        ctl.succeed(&format!("cluster resume {member}")).await.unwrap();
+        ctl.succeed(&format!("fault heal {member}")).await.unwrap();
     }
     ctl.succeed(UP).await.unwrap();
     ctl.succeed("cluster down").await.unwrap();
@@ -198,7 +198,7 @@ async fn cluster_identity_follows_a_moved_directory() {
 
     assert_eq!(processes_in(&moved).len(), before.len());
     ctl.succeed("get nodes --kubeconfig moved/kubeconfig").await.unwrap();
-    let output = ctl.run("cluster restart kubelet-0 apiserver-0 --dir moved").await.unwrap();
+    let output = ctl.run("fault restart kubelet-0 apiserver-0 --dir moved").await.unwrap();
     assert_eq!(output.code, 0, "{output:?}");
     ctl.succeed("cluster up --detach --dir moved").await.unwrap();
     ctl.succeed("cluster down --dir moved").await.unwrap();

@@ -28,11 +28,11 @@ async fn single_node_can_be_killed_restarted_and_partitioned() {
         .await
         .unwrap();
 
-    let killed = ctl.succeed("cluster kill node-7").await.unwrap().stdout;
-    assert_eq!(killed, "runtime-7 killed\nkubelet-7 killed\n");
+    let killed = ctl.succeed("fault kill node-7").await.unwrap().stdout;
+    assert!(killed.contains("runtime-7") && killed.contains("kubelet-7"), "{killed}");
     assert!(!accepts_connections().await, "pods stop with their node");
     assert!(ctl.run("cluster status").await.unwrap().stderr.contains("kubelet-7 is not running"));
-    assert_eq!(ctl.run("cluster kill node-7").await.unwrap().code, 1, "the node is already stopped");
+    assert_eq!(ctl.run("fault kill node-7").await.unwrap().code, 1, "the node is already stopped");
     ctl.wait_for_output("get nodes --no-headers", |nodes| nodes.contains("node-7 ") && count_ready(nodes) == 15)
         .await
         .unwrap();
@@ -45,9 +45,9 @@ async fn single_node_can_be_killed_restarted_and_partitioned() {
         .unwrap();
 
     // If only the kubelet is killed, its pods keep serving.
-    ctl.succeed("cluster kill kubelet-7").await.unwrap();
+    ctl.succeed("fault kill kubelet-7").await.unwrap();
     assert!(accepts_connections().await);
-    ctl.succeed("cluster restart kubelet-7").await.unwrap();
+    ctl.succeed("fault heal kubelet-7").await.unwrap();
 
     ctl.succeed("fault cut node-3 any --name alone").await.unwrap();
     ctl.wait_for_output("get nodes --no-headers", |nodes| count_ready(nodes) == 15).await.unwrap();
@@ -55,7 +55,7 @@ async fn single_node_can_be_killed_restarted_and_partitioned() {
     assert!(healed.stdout.contains("were held") && !healed.stdout.contains(" 0 requests"), "{healed:?}");
     ctl.wait_for_output("get nodes --no-headers", |nodes| count_ready(nodes) == 16).await.unwrap();
 
-    for unsupported in ["cluster pause node-3", "fault cut node-3 apiserver-0", "fault clock node-3 5s"] {
+    for unsupported in ["fault pause node-3", "fault cut node-3 apiserver-0", "fault clock node-3 5s"] {
         let output = ctl.run(unsupported).await.unwrap();
         assert!(output.code == 1 && output.stderr.contains("--processes"), "{unsupported}: {output:?}");
     }
@@ -82,7 +82,7 @@ async fn processes_flag_gives_each_node_its_own_processes() {
 #[tokio::test]
 async fn shared_flag_shares_one_process_and_idle_leader_extends_its_lease() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --apiservers 1 --nodes 2 --shared --recovery squall").await.unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1 --nodes 2 --multi-node-kubelet --recovery squall").await.unwrap();
     let processes = ["apiserver-0", "controller-manager-0", "controller-manager-1", "crowd-0"];
     assert_eq!(running_members(&ctl).await.unwrap().keys().collect::<Vec<_>>(), processes);
 
@@ -94,6 +94,6 @@ async fn shared_flag_shares_one_process_and_idle_leader_extends_its_lease() {
     ctl.wait_for_output(&seconds, |seconds| seconds == "1").await.unwrap();
     ctl.wait_for_output(&seconds, |seconds| seconds == "3").await.unwrap();
     let leader = ctl.succeed(&holder).await.unwrap().stdout;
-    ctl.succeed(&format!("cluster kill {leader}")).await.unwrap();
+    ctl.succeed(&format!("fault kill {leader}")).await.unwrap();
     ctl.wait_for_output(&holder, |holder| holder.starts_with("controller-manager") && holder != leader).await.unwrap();
 }

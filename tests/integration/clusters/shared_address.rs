@@ -49,7 +49,7 @@ async fn client_behind_link_proxy_also_has_a_shared_address() {
     ctl.succeed("cluster up --detach --links --controller-managers 1 --nodes 0").await.unwrap();
     let rest = Rest::from_kubeconfig(&scratch.path().join(".squall/run/client-0.kubeconfig")).unwrap();
     wait_until_serving(&rest).await;
-    ctl.succeed("cluster kill apiserver-0").await.unwrap();
+    ctl.succeed("fault kill apiserver-0").await.unwrap();
     wait_until_serving(&rest).await;
     ctl.succeed("fault cut client any --reset").await.unwrap();
     assert!(request(&rest).await.is_err(), "the client is cut off");

@@ -127,7 +127,7 @@ async fn port_of_the_api_changes_only_while_the_cluster_is_stopped() -> Result<(
     ctl.succeed(UP).await?;
     ensure!(port().await? == 46_443);
     other.assert_undisturbed();
-    ctl.succeed("cluster restart apiserver-0").await?;
+    ctl.succeed("fault restart apiserver-0").await?;
     ctl.wait_for_text("get namespace default", "Active").await?;
     ensure!(port().await? == 46_443);
     ctl.succeed("cluster down").await?;
@@ -152,7 +152,7 @@ async fn cluster_keeps_its_addresses_while_any_member_lives() -> Result<()> {
     ctl.succeed(UP).await?;
     for survivor in ["controller-manager-0", "kubelet-0", "runtime-0"] {
         let victims: Vec<String> = running_members(&ctl).await?.into_keys().filter(|name| name != survivor).collect();
-        ctl.succeed(&format!("cluster kill {}", victims.join(" "))).await?;
+        ctl.succeed(&format!("fault kill {}", victims.join(" "))).await?;
         for command in [&format!("{restore} --dir another"), "cluster up --detach"] {
             let output = rival.run(command).await?;
             ensure!(output.code == 1 && output.stderr.contains("in use by another cluster"), "{command}: {output:?}");
@@ -217,7 +217,7 @@ async fn commands_change_only_the_cluster_that_is_named() -> Result<()> {
         let output = exported.run(command).await?;
         ensure!(output.code == 1 && output.stderr.contains("but KUBECONFIG names another"), "{command}: {output:?}");
     }
-    let note = exported.succeed("cluster pause kubelet-0").await?.stderr;
+    let note = exported.succeed("fault pause kubelet-0").await?.stderr;
     ensure!(note.contains("KUBECONFIG names another cluster") && note.contains("acts on the one in .squall"), "{note}");
     ctl.succeed("cluster down --delete --kubeconfig other/kubeconfig").await?;
     ensure!(!scratch.path().join("other").exists() && running_members(&ctl).await? == before);

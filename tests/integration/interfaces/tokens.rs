@@ -54,7 +54,7 @@ async fn token_grants_account_rights_on_every_member() {
         assert!(rejected.code == 1 && rejected.stderr.contains(name), "{rejected:?}");
     }
     // The signing key is persistent, so a restarted member accepts the same tokens.
-    ctl.succeed("cluster restart apiserver-0 --dir .squall").await.unwrap();
+    ctl.succeed("fault restart apiserver-0 --dir .squall").await.unwrap();
     let restarted = wait_for("the restarted member", || async {
         let output = ctl.run(&as_robot("get cm -o name", 0)).await.unwrap();
         if output.code == 0 { Ok(()) } else { Err(output.stderr) }

@@ -39,7 +39,7 @@ arms:
   - await: {pods: {active: 3, ready: 3}}
   - fault: {cut: {from: client}}
     for: 2s
-  - rest: 3s
+  - sleep: 3s
   expect:
   - that: {pods: {active: 3, ready: 3}}
 ";

@@ -122,7 +122,7 @@ async fn pods_and_nodes_are_broken_by_hand_and_judged_afterwards() {
     // No member knows of this fault, and yet the pods have their images back when it is healed.
     for command in [
         "run other --image=luksa/kubia:v1 -n kube-public",
-        "cluster pause node-1",
+        "fault pause node-1",
         "fault fail pod/other -n kube-public",
         "fault heal --all",
     ] {
@@ -133,7 +133,7 @@ async fn pods_and_nodes_are_broken_by_hand_and_judged_afterwards() {
     );
     assert_eq!(ctl.run("fault pause pod/other").await.unwrap().code, 1);
     for command in [
-        "cluster kill deployment/web raft-leader",
+        "fault kill deployment/web raft-leader",
         "wait pods --all --for=jsonpath={.status.containerStatuses[0].restartCount}=1",
         "rollout status deployment web",
     ] {

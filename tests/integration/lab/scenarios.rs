@@ -180,7 +180,7 @@ async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
 - name: plain\n{}  - load: {{service: web, path: /about}}\n{served}
 - name: headless\n{}  - load: {{host: web.headless.svc}}\n{served}
 - name: ingress\n{}{ingress}  - load: {{host: shop.example.com, path: /cart}}\n{served}
-- name: dead\n  steps:\n  - run: sh -c 'echo no settings; exit 3'\n    as: mine\n  - rest: 60s\n",
+- name: dead\n  steps:\n  - run: sh -c 'echo no settings; exit 3'\n    as: mine\n  - sleep: 60s\n",
         app(""),
         app("clusterIP: None, "),
         app(""),
@@ -195,7 +195,7 @@ async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
 #[tokio::test]
 async fn failed_step_stops_its_arm_and_is_reported_with_its_last_line() {
     let _serial = SERIAL.lock().await;
-    let steps = "  - ctl: create -f nowhere.yaml\n  - rest: 60s\n";
+    let steps = "  - ctl: create -f nowhere.yaml\n  - sleep: 60s\n";
     let expect = "  expect:\n  - that: {rolledOut: {deployment: web}}\n";
     let run = simulate(&scenario(steps, expect)).await;
     let parts = ["arm: a step failed: $ squall create -f nowhere.yaml exited with 1: error: the path \"nowhere.yaml\""];

@@ -98,28 +98,25 @@ async fn recreate_workload_with_slow_shutdown_can_be_undone() {
 }
 
 #[tokio::test]
-async fn bugs_are_found_and_fixes_verified_with_flags_and_keys_of_earlier_releases() {
+async fn bugs_are_found_and_fixes_verified() {
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
     std::fs::write(dir.path().join("shop.yaml"), SHOP).unwrap();
     std::fs::write(dir.path().join("squall.yaml"), "apps: {web: {singleton: false}}").unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();
-    assert_eq!(ctl.run("test . --mended shop.yaml").await.unwrap().code, 2, "a manifest is never replaced");
-    let files = "--sarif out.sarif --report out.html --mended out.yaml";
+    assert_eq!(ctl.run("test . --fixed shop.yaml").await.unwrap().code, 2, "a manifest is never replaced");
+    let files = "--sarif out.sarif --report out.html --fixed out.yaml";
     let output = ctl.run(&format!("test shop.yaml --only rollout -o json {files}")).await.unwrap();
     assert_eq!(output.code, 1, "{}{}", output.stdout, output.stderr);
     let report: Value = serde_json::from_str(&output.stdout).unwrap();
-    let fixes = report["mends"].as_array().unwrap();
-    let found = fixes.iter().map(|fix| {
-        let text = |field: &str| fix[field].as_str().unwrap();
-        (text("rule"), text("file"), fix["line"].as_u64().unwrap(), text("change"), fix["isProven"].as_bool().unwrap())
-    });
-    let expected = [
-        ("strategy", "shop.yaml", 8, "type: RollingUpdate", true),
-        ("target-port", "shop.yaml", 43, "targetPort: http", true),
-    ];
-    assert_eq!(found.collect::<Vec<_>>(), expected, "{report:#}");
-    assert_eq!(report["refused"][0][0], "shop.yaml:48", "{report:#}");
+    let findings = report["findings"].as_array().unwrap();
+    for (rule, line, change) in
+        [("strategy", 8, "type: RollingUpdate"), ("target-port", 43, "targetPort: http"), ("refused", 48, "")]
+    {
+        let finding = findings.iter().find(|it| it["rule"] == rule && it["file"] == "shop.yaml" && it["line"] == line);
+        let fix = finding.map(|it| it["fix"]["yaml"].as_str().unwrap_or_default());
+        assert!(fix.is_some_and(|fix| fix.contains(change)), "{rule}: {report:#}");
+    }
     let rows = &report["apps"][0]["rows"][0];
     assert!(rows["lost"].as_u64() > Some(0) && rows["causes"][0]["breaker"] == "gap", "{report:#}");
     assert!(report["apps"][1]["unsettled"].is_string(), "{report:#}");

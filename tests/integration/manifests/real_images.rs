@@ -53,6 +53,12 @@ fn column<'a>(report: &'a Value, list: &str, field: &str) -> Vec<&'a str> {
     report[list].as_array().into_iter().flatten().filter_map(|item| item[field].as_str()).collect()
 }
 
+/// Returns the rule and the result of each verified fix.
+fn fixes(report: &Value) -> impl Iterator<Item = (&str, &str)> {
+    let findings = report["findings"].as_array().into_iter().flatten();
+    findings.filter_map(|finding| finding["rule"].as_str().zip(finding["fix"]["verified"].as_str()))
+}
+
 /// Returns a Job whose real container exits with `code`, and that gives up after its first failure.
 fn job(name: &str, code: u8) -> String {
     let command = json!(["sh", "-c", format!("exit {code}")]);
@@ -103,7 +109,7 @@ async fn images_are_read_only_on_request_and_every_format_says_so() {
     let formats = "--junit junit --sarif sarif --markdown markdown --report html";
     let report = project.test(&format!("--image-source layout --process-images off {formats}")).await.unwrap();
     assert_eq!(column(&report, "containers", "mode"), ["facts"]);
-    assert_eq!(column(&report, "mends", "rule"), ["hook-program"]);
+    assert_eq!(Vec::from_iter(fixes(&report).map(|(rule, _)| rule)), ["hook-program"]);
     for format in ["junit", "sarif", "markdown", "html"] {
         let text = std::fs::read_to_string(project.dir.path().join(format)).unwrap();
         assert!(text.contains("simulated with the stop signal SIGTERM"), "{text}");
@@ -177,7 +183,7 @@ async fn real_containers_are_measured_and_confirm_the_simulation() {
     );
 
     assert!(column(&hookless, "containers", "about")[0].contains("cuts open requests"), "{hookless:#}");
-    assert!(column(&hookless, "mends", "tried")[0].contains("→ 0 with real containers"), "{hookless:#}");
+    assert!(fixes(&hookless).any(|(_, verified)| verified.contains("→ 0 with real containers")), "{hookless:#}");
 
     assert_eq!(needy["verdict"], "inconclusive", "{needy:#}");
     assert!(column(&needy, "containers", "about")[0].contains("Secret cloud is a placeholder"), "{needy:#}");

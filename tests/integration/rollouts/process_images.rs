@@ -317,7 +317,7 @@ async fn processes_are_killed_with_their_runtime_supervisor_or_cluster() {
     let kill = |pid: i64| send_signal(u32::try_from(pid).ok(), Signal::KILL).unwrap();
     kill(running_members(&cluster.ctl).await.unwrap()["runtime-0"]);
     wait_for_process_count(&marker, 0).await;
-    cluster.ctl.succeed("cluster restart runtime-0").await.unwrap();
+    cluster.ctl.succeed("fault heal runtime-0").await.unwrap();
     wait_for_process_count(&sleeper, 1).await;
     let is_supervisor =
         |pid: &i32| fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|line| line.ends_with(b"supervisor\0"));

@@ -77,6 +77,3 @@ pub use resource::{Meta, OneKind, Resource, StatusUpdate};
 pub(crate) use schema_defined::STATUS_ONLY_KINDS;
 pub use schema_defined::{SchemaDefinedKind, SchemaDefinedObject};
 pub use subresource::Subresource;
-
-#[doc(hidden)]
-pub use crate::compat::kinds::*;

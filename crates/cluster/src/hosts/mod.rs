@@ -24,9 +24,6 @@ use crate::files::{make_dir, read_json, write_json};
 use crate::programs::own_name;
 use layout::Layout;
 
-#[doc(hidden)]
-pub use crate::compat::hosts::*;
-
 /// The layout file, next to the host directories.
 const LAYOUT: &str = "layout.json";
 

@@ -16,7 +16,6 @@ mod attributes;
 mod calls;
 mod check;
 mod check_macros;
-mod compat;
 mod constants;
 mod core_functions;
 mod costs;
@@ -57,9 +56,6 @@ pub use crate::patterns::Patterns;
 pub use crate::types::{Declaration, Field, ListKind, Shape, escape, is_reserved};
 pub use crate::value::{Key, Value};
 pub use crate::variable::Variable;
-
-#[doc(hidden)]
-pub use compat::root::*;
 
 /// The error for an operator or function that does not accept the given argument types.
 const NO_OVERLOAD: &str = "no such overload";

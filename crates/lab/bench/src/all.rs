@@ -108,17 +108,19 @@ fn sum(by_role: &BTreeMap<String, f64>) -> f64 {
 }
 
 async fn measure_startup(table: &mut Table) -> anyhow::Result<()> {
-    for (multi_node, prefix) in [(false, ""), (true, "`--shared`: ")] {
+    for multi_node in [false, true] {
         let options = Options { crowd: multi_node, ..cluster_options(3, TimingProfile::Fast) };
-        record_startup(table, prefix, startup::run(&options, 5, Duration::from_secs(5), drop).await?);
+        record_startup(table, multi_node, startup::run(&options, 5, Duration::from_secs(5), drop).await?);
     }
     Ok(())
 }
 
-fn record_startup(table: &mut Table, prefix: &str, report: startup::Report) {
+fn record_startup(table: &mut Table, multi_node: bool, report: startup::Report) {
+    // Stored baselines have these keys.
+    let (key_prefix, prefix) = if multi_node { ("`--shared`: ", "`--multi-node-kubelet`: ") } else { ("", "") };
     let idle = |metric: fn(&IdleUsage) -> f64| report.members.iter().map(metric).sum();
     let mut record = |key: &str, label: &str, unit, value| {
-        table.record(&format!("{prefix}{key}"), &format!("{prefix}{label}"), unit, value);
+        table.record(&format!("{key_prefix}{key}"), &format!("{prefix}{label}"), unit, value);
     };
     record(
         "from nothing until every node is ready",
@@ -285,14 +287,14 @@ mod tests {
     fn startup_table_replaces_same_rows_in_manual() {
         let page = include_str!("../../../../docs/reference/evidence.md");
         let mut table = Table { name: Benchmark::Startup.name(), reference_seconds: Vec::new(), metrics: Vec::new() };
-        for prefix in ["", "`--shared`: "] {
+        for multi_node in [false, true] {
             let report = startup::Report {
                 ready_seconds: vec![99.0],
                 ready_cpu_seconds: vec![99.0],
                 idle_seconds: 1.0,
                 members: Vec::new(),
             };
-            record_startup(&mut table, prefix, report);
+            record_startup(&mut table, multi_node, report);
         }
         let written = table.replace_in_page(page);
         assert!(written.contains("| Time until all nodes are ready | 99 s |"));

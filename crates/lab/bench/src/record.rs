@@ -10,8 +10,6 @@ use crate::unit::Unit;
 const REGRESSION_THRESHOLD: f64 = 1.1;
 /// The headers of all columns except the first. They are used to find a generated table in a Markdown page.
 const COLUMNS: [&str; 3] = ["Median", "Spread", "Machine noise"];
-/// The header of the second column in tables that earlier releases wrote.
-const LEGACY_COLUMN: &str = "measured";
 
 /// The results of one run of the benchmarks.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
@@ -110,12 +108,11 @@ impl Table {
     /// table under a new heading.
     #[must_use]
     pub fn replace_in_page(&self, page: &str) -> String {
-        let headers =
-            [format!("| {} | {} |", self.title(), COLUMNS.join(" | ")), format!("| {} | {LEGACY_COLUMN} |", self.name)];
+        let header = format!("| {} | {} |", self.title(), COLUMNS.join(" | "));
         let newline = if page.contains("\r\n") { "\r\n" } else { "\n" };
         let table = self.markdown(None).replace('\n', newline);
         let lines: Vec<&str> = page.split_inclusive('\n').collect();
-        let Some(start) = lines.iter().position(|line| headers.iter().any(|header| line.starts_with(header))) else {
+        let Some(start) = lines.iter().position(|line| line.starts_with(&header)) else {
             return format!("{page}{newline}## `squall bench all --only {}`{newline}{newline}{table}", self.name);
         };
         let after = lines.iter().skip(start).skip_while(|line| line.starts_with('|'));
@@ -187,13 +184,6 @@ mod tests {
         };
         assert_eq!(new.replace_in_page(&page(old)), page(new));
         assert_eq!(new.replace_in_page(&page(old).replace('\n', "\r\n")), page(new).replace('\n', "\r\n"));
-    }
-
-    #[test]
-    fn replace_in_page_finds_table_of_earlier_release() {
-        let table = &record(&[2.0], 1.0).tables[0];
-        let page = "Text\n| store | measured | between rounds | the machine |\n| --- |\n| a list | 1 s |\n\nMore\n";
-        assert_eq!(table.replace_in_page(page), format!("Text\n{}\nMore\n", table.markdown(None)));
     }
 
     #[test]

@@ -32,7 +32,6 @@ const MAX_IDLE_TIMEOUT: Duration = Duration::from_secs(3_600);
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
-#[cfg_attr(test, schemars(transform = schema::add_project_aliases))]
 pub struct Project {
     /// The controller's command line. If empty, Squall's built-in controllers are tested.
     #[serde(with = "command_line")]
@@ -61,11 +60,11 @@ pub struct Project {
     #[cfg_attr(test, schemars(length(max = MAX_STEPS)))]
     pub steps: Vec<UserAction>,
     /// The cluster counts as settled after this long without a change.
-    #[serde(rename = "settleTime", alias = "quiet", with = "duration")]
+    #[serde(rename = "settleTime", with = "duration")]
     #[cfg_attr(test, schemars(with = "schema::Duration"))]
     pub settle_time: Duration,
     /// How long the controller may be idle while work remains, for example during a backoff.
-    #[serde(rename = "idleTimeout", alias = "patience", with = "duration")]
+    #[serde(rename = "idleTimeout", with = "duration")]
     #[cfg_attr(test, schemars(with = "schema::Duration"))]
     pub idle_timeout: Duration,
     /// Kinds and fields to exclude from the checks, such as `Secret` or `Box.status.attempts`. They may differ between
@@ -121,7 +120,7 @@ pub struct Rule {
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub always: Option<Expression>,
     /// An expression that must hold whenever the cluster has settled.
-    #[serde(rename = "whenSettled", alias = "atRest", default, skip_serializing_if = "Option::is_none")]
+    #[serde(rename = "whenSettled", default, skip_serializing_if = "Option::is_none")]
     #[cfg_attr(test, schemars(with = "Option<String>"))]
     pub when_settled: Option<Expression>,
 }
@@ -294,12 +293,10 @@ mod tests {
             ("steps: [{ctl: get pods}]", "a squall command"),
             ("steps: ['']", "empty"),
             ("settleTime: 20s", "twice `settleTime`"),
-            ("quiet: 20s", "twice `settleTime`"),
             ("idleTimeout: 2h", "twice `settleTime`"),
-            ("patience: 2h", "twice `settleTime`"),
             ("rules: [{name: a}]", "has no expression"),
             ("rules: [{name: a, always: '1 +'}]", "Syntax error"),
-            ("rules: [{name: a, atRest: 'size(objects)'}]", "not true or false"),
+            ("rules: [{name: a, whenSettled: 'size(objects)'}]", "not true or false"),
         ] {
             assert!(read(text).unwrap_err().contains(expected), "{text}: {:?}", read(text));
         }
@@ -314,10 +311,9 @@ mod tests {
     #[test]
     fn json_schema_is_current() {
         let schema = schema::generate::<Project>("explore.yaml", schemars::generate::Contract::Deserialize);
-        for key in ["settleTime", "quiet", "idleTimeout", "patience"] {
+        for key in ["settleTime", "idleTimeout"] {
             assert_eq!(schema["properties"][key]["$ref"], "#/$defs/Duration", "{key}");
         }
-        assert!(schema["$defs"]["Rule"]["properties"]["atRest"].is_object());
         assert!(schema["properties"]["dir"].is_null());
         expect_test::expect_file![schema::path("explore.json")].assert_eq(&format!("{schema:#}\n"));
     }

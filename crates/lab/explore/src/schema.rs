@@ -1,6 +1,5 @@
 //! Support for generating the JSON Schemas in `docs/reference/schemas`. This module adds what `#[derive(JsonSchema)]`
-//! cannot infer: key aliases, and types with custom serialization. To update the files, run the tests with
-//! `UPDATE_EXPECT=1`.
+//! cannot infer: types with custom serialization. To update the files, run the tests with `UPDATE_EXPECT=1`.
 
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
@@ -32,26 +31,9 @@ pub fn generate<T: JsonSchema>(title: &str, contract: Contract) -> Value {
     schema.to_value()
 }
 
-/// Adds the old keys of a project.
-pub fn add_project_aliases(schema: &mut Schema) {
-    add_alias(schema, "settleTime", "quiet");
-    add_alias(schema, "idleTimeout", "patience");
-}
-
-/// Adds the old key of a rule, and requires at least one expression.
+/// Requires at least one expression in a rule.
 pub fn complete_rule(schema: &mut Schema) {
-    add_alias(schema, "whenSettled", "atRest");
-    let alternatives = ["always", "whenSettled", "atRest"].map(|key| json!({"required": [key]}));
-    schema.insert("anyOf".to_owned(), json!(alternatives));
-}
-
-fn add_alias(schema: &mut Schema, key: &str, alias: &str) {
-    let properties = schema.get_mut("properties").unwrap();
-    let mut property = properties[key].as_object().unwrap().clone();
-    property.remove("default");
-    property.insert("description".to_owned(), format!("The old name of `{key}`.").into());
-    property.insert("deprecated".to_owned(), true.into());
-    properties[alias] = property.into();
+    schema.insert("anyOf".to_owned(), json!(["always", "whenSettled"].map(|key| json!({"required": [key]}))));
 }
 
 impl JsonSchema for Duration {

@@ -1,9 +1,8 @@
 //! Checks that the published JSON Schemas are current. `UPDATE_EXPECT=1` regenerates them.
 
 use expect_test::expect_file;
+use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
-use schemars::{JsonSchema, Schema};
-use serde_json::json;
 
 use crate::runner::Record;
 use crate::scenario::ScenarioFile;
@@ -26,16 +25,4 @@ fn chaos_result_schema_is_current() {
     let settings = SchemaSettings::draft2020_12().for_serialize();
     let schema = render::<Vec<Record>>(settings, "Output of squall chaos run -o json");
     expect_file!["../../../../docs/reference/schemas/chaos-result.json"].assert_eq(&schema);
-}
-
-#[test]
-fn scenario_schema_accepts_deprecated_step_keys() {
-    let schema: Schema = schemars::schema_for!(ScenarioFile);
-    for (step, key, alias) in [("Sleep", "sleep", "rest"), ("Barrier", "barrier", "meet")] {
-        let definition = &schema.as_value()["$defs"][step];
-        assert_eq!(definition["properties"][key]["type"], "string");
-        assert_eq!(definition["properties"][alias]["type"], "string");
-        assert_eq!(definition["oneOf"], json!([{"required": [key]}, {"required": [alias]}]));
-        assert!(definition.get("required").is_none(), "{definition}");
-    }
 }

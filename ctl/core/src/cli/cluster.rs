@@ -33,21 +33,6 @@ pub enum ClusterCommand {
     /// Send requests to a Service, and count the responses of each version
     #[command(after_help = examples(&["cluster request kubia", "cluster request web --port metrics --count 10"]))]
     Request(RequestArgs),
-    /// Kill members (alias of "fault kill")
-    #[command(hide = true)]
-    Kill(MemberArgs),
-    /// Stop members gracefully (alias of "fault terminate")
-    #[command(hide = true)]
-    Stop(MemberArgs),
-    /// Freeze members (alias of "fault pause")
-    #[command(hide = true)]
-    Pause(MemberArgs),
-    /// Resume frozen members (alias of "fault heal")
-    #[command(hide = true)]
-    Resume(MemberArgs),
-    /// Restart members (alias of "fault restart", and of "fault heal" for stopped ones)
-    #[command(hide = true)]
-    Restart(MemberArgs),
     /// Start another node, or another apiserver in the Raft group
     #[command(after_help = examples(&["cluster add node", "cluster add apiserver"]))]
     Add(AddArgs),
@@ -130,7 +115,7 @@ pub struct TopologyArgs {
     /// Run all nodes in one process (the member crowd-0), regardless of their number
     ///
     /// This uses fewer resources, but nodes cannot be frozen individually.
-    #[arg(long, alias = "shared", conflicts_with_all = ["processes", "links"])]
+    #[arg(long, conflicts_with_all = ["processes", "links"])]
     pub multi_node_kubelet: bool,
     /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
@@ -157,9 +142,6 @@ pub struct TopologyArgs {
     /// The "history" command and the --at flag read the journal, so they do not work without it.
     #[arg(long)]
     pub no_journal: bool,
-    /// Accepted for compatibility; writes are now recorded in the journal
-    #[arg(long, hide = true, conflicts_with = "no_journal")]
-    pub write_log: bool,
     /// Components to leave out, so that you can run your own
     #[arg(long, value_name = "COMPONENTS", value_enum, value_delimiter = ',')]
     pub without: Vec<Part>,
@@ -199,7 +181,7 @@ pub struct UpArgs {
     /// Stop the cluster when the process with this PID exits
     ///
     /// If this command created the cluster, the cluster is also deleted.
-    #[arg(long = "exit-with", alias = "end-with", value_name = "PID", conflicts_with = "detach")]
+    #[arg(long, value_name = "PID", conflicts_with = "detach")]
     pub exit_with: Option<u32>,
 }
 
@@ -208,16 +190,6 @@ pub struct StatusArgs {
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
-}
-
-#[derive(Debug, Args)]
-pub struct MemberArgs {
-    /// Member names, like apiserver-0, controller-manager-1, kubelet-2 or runtime-2
-    ///
-    /// A node name, like node-2, selects the node's kubelet and its runtime. All victims of "fault kill" work too, like
-    /// raft-leader or pod/web-0.
-    #[arg(required = true)]
-    pub members: Vec<String>,
 }
 
 #[derive(Debug, Args)]

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, Subcommand};
-use squall_lab::faults::{Fault, FullDisk, SlowDisk, Victim};
+use squall_lab::faults::Fault;
 use squall_lab::help::{examples, examples_below};
 use squall_lab::scenario::{Condition, Trigger};
 use squall_lab::tap::Position;
@@ -19,9 +19,6 @@ const MORE_VICTIMS: &str = "more";
 pub enum FaultCommand {
     #[command(flatten)]
     Inject(InjectArgs),
-    /// Make the disk of an apiserver slow or full (alias of slow-disk and full-disk)
-    #[command(hide = true)]
-    Disk(DiskArgs),
     /// Inject the PodChaos and NetworkChaos experiments in a Chaos Mesh file
     #[command(after_help = examples_below(
         "Each experiment becomes a fault with the name of its object. The command waits for those that have a duration.",
@@ -128,28 +125,6 @@ impl FaultFlags {
             }
             (None, None, delay) => (Trigger::After(delay?), format!("after {}", format(delay?))),
         })
-    }
-}
-
-#[derive(Debug, Args)]
-#[group(id = "how", required = true, multiple = false, args = ["sync", "full"])]
-pub struct DiskArgs {
-    of: Victim,
-    #[arg(long, value_parser = squall_api::duration::parse)]
-    sync: Option<Duration>,
-    #[arg(long)]
-    full: bool,
-    #[command(flatten)]
-    flags: FaultFlags,
-}
-
-impl From<DiskArgs> for InjectArgs {
-    fn from(args: DiskArgs) -> Self {
-        let fault = match args.sync {
-            Some(sync) => Fault::SlowDisk(SlowDisk::new(args.of, sync)),
-            None => Fault::FullDisk(FullDisk::new(args.of)),
-        };
-        Self { faults: vec![fault], flags: args.flags }
     }
 }
 

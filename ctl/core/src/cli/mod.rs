@@ -48,8 +48,8 @@ pub use chaos::{
     ReportArgs, Seeds, Shard,
 };
 pub use cluster::{
-    AddArgs, CertificatesArgs, ClusterCommand, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, MemberRole,
-    PlanArgs, RemoveArgs, RequestArgs, StatusArgs, TopologyArgs, UpArgs,
+    AddArgs, CertificatesArgs, ClusterCommand, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberRole, PlanArgs,
+    RemoveArgs, RequestArgs, StatusArgs, TopologyArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -136,7 +136,7 @@ pub struct Global {
     /// Whether the program runs as `kubectl why`, and so must choose the same cluster as kubectl.
     #[arg(skip)]
     pub is_kubectl_plugin: bool,
-    /// What the full command line adds, unless this is `squall-lite` or a simulated command.
+    /// What the full command line adds, unless this is the `ctl` binary or a simulated command.
     #[arg(skip)]
     pub extension: Option<&'static Extension>,
 }

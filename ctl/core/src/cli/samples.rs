@@ -4,7 +4,7 @@ use clap::{Arg, Command};
 
 use super::{Cli, DEFINITION};
 
-/// Returns the path of every command that runs, such as `cluster kill`, with the words of a line that parses.
+/// Returns the path of every command that runs, such as `fault kill`, with the words of a line that parses.
 pub fn commands() -> Vec<(String, Vec<String>)> {
     let mut parser = DEFINITION.clone();
     DEFINITION.get_subcommands().flat_map(|command| below(&mut parser, command, command.get_name())).collect()

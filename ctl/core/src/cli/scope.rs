@@ -38,7 +38,6 @@ const SCOPES: [(Scope, &[&str]); 5] = [
             "cluster logs",
             "cluster metrics",
             "cluster request",
-            "cluster resume",
             "cluster status",
             "cluster up",
             "fault heal",
@@ -73,19 +72,7 @@ const SCOPES: [(Scope, &[&str]); 5] = [
 
 /// Whether `--namespace` has an effect. Without an entry, it has one in the scope [`Scope::Api`].
 const NAMESPACES: [(bool, &[&str]); 2] = [
-    (
-        true,
-        &[
-            "chaos sweep",
-            "cluster kill",
-            "cluster pause",
-            "cluster request",
-            "cluster stop",
-            "config set-context",
-            "explore",
-            "fault",
-        ],
-    ),
+    (true, &["chaos sweep", "cluster request", "config set-context", "explore", "fault"]),
     (
         false,
         &[

@@ -21,8 +21,8 @@ const RUNS_PREFIX: &str = "squall-test-";
 const ENTRY_PREFIXES: [&str; 2] = ["run-", "checkpoint-"];
 /// The prefixes of the copies that a test makes of its input. They have no lock.
 const COPY_PREFIXES: [&str; 3] = ["squall-input-", "squall-overlay-", "squall-values-"];
-/// The lengths of the random part of a name, and of the hash that earlier releases used instead.
-const SUFFIX_LENGTHS: [usize; 2] = [6, 16];
+/// The length of the random part of a name.
+const SUFFIX_LENGTH: usize = 6;
 /// The number of earlier tests whose runs are kept, and for how long.
 const MAX_KEPT: usize = 10;
 const MAX_AGE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -152,7 +152,7 @@ fn leftovers(parent: &Path) -> io::Result<Vec<Leftover>> {
 
 fn has_name(path: &Path, prefix: &str) -> bool {
     let suffix = path.file_name().and_then(|name| name.to_str()?.strip_prefix(prefix));
-    suffix.is_some_and(|text| SUFFIX_LENGTHS.contains(&text.len()) && text.chars().all(|c| c.is_ascii_alphanumeric()))
+    suffix.is_some_and(|text| text.len() == SUFFIX_LENGTH && text.chars().all(|c| c.is_ascii_alphanumeric()))
 }
 
 impl Leftover {
@@ -222,7 +222,6 @@ mod tests {
         let parent = tempfile::tempdir().unwrap();
         let cases = [
             ("squall-test-abcDE1", "run-1", 200, false),
-            ("squall-test-0123456789abcdef", "run-1", 200, false),
             ("squall-test-abcDE2", "", 200, false),
             ("squall-test-Killed", "checkpoint-1", 200, false),
             ("squall-test-abcDE3", "run-1", 100, true),

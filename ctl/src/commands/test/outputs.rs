@@ -16,7 +16,7 @@ use super::destination::{self, Readers};
 use super::{INCONCLUSIVE, usage_error};
 use crate::cli::{TestArgs, TestOutput};
 
-/// The text at the start of every file that `--fixed` writes. Earlier releases wrote the same text.
+/// The text at the start of every file that `--fixed` writes.
 const FIXED_MARK: &str = "# Written by \"squall test";
 /// The least width at which sentences are wrapped.
 const MIN_COLUMNS: usize = 40;

@@ -35,8 +35,8 @@ steps:
 - apply -f herd.yaml
 - patch herd one --type=merge -p '{"spec":{"version":1}}'
 - patch herd one --type=merge -p '{"spec":{"version":2}}'
-quiet: 600ms
-patience: 3s
+settleTime: 600ms
+idleTimeout: 3s
 "#;
 /// The bugs that only a fault exposes. Each entry has the bug, a fault plan (`--plan`) that exposes it, and the rule
 /// that the operator then violates.
@@ -114,7 +114,7 @@ async fn explore_works_without_config_and_shrinks_failures() {
     let steps = "steps: [create configmap other, apply -f herd.yaml, create configmap last]";
     project.write(
         "explore.yaml",
-        &format!("run: ./herder records-late\nbefore: [apply -f crd.yaml]\n{steps}\npatience: 2s"),
+        &format!("run: ./herder records-late\nbefore: [apply -f crd.yaml]\n{steps}\nidleTimeout: 2s"),
     );
     let (code, report) = project.explore(&["--plans", "1", "--settle-time", "600ms"]).await;
     let repeat = report["findings"][0]["repeat"].as_str().unwrap_or_default();
@@ -140,7 +140,7 @@ async fn interrupted_run_says_that_its_finding_is_unconfirmed() {
 #[tokio::test]
 async fn shard_reports_merge_into_one_report() {
     let project = Project::new("shards");
-    project.ctl.succeed("explore ./herder records-late --quiet 600ms --patience 2s --new").await.unwrap();
+    project.ctl.succeed("explore ./herder records-late --settle-time 600ms --idle-timeout 2s --new").await.unwrap();
     let mut plans = Vec::new();
     for shard in [1, 2] {
         let (_, report) = project.explore(&["--shard", &format!("{shard}/2"), "--plans", "2"]).await;
@@ -163,7 +163,7 @@ async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_erro
             &["--", "sh", "-c", "echo no luck; exit 3"],
             "exited with code 3\\nrequests for objects: none\\nlast log lines:\\n  no luck",
         ),
-        (&["sleep", "60", "--patience", "2s"], "made no API request"),
+        (&["sleep", "60", "--idle-timeout", "2s"], "made no API request"),
         (&["./herder", "--then", "apply -f none.yaml"], "\\\"apply -f none.yaml\\\" failed"),
         (&["./herder", "--service-account", "nobody"], "not allowed to list resource"),
         (&["./herder", "notes-the-time"], "never settles"),

@@ -22,9 +22,9 @@ spec:
 ";
 const DEPLOY: &str = "{ctl: apply -f web.yaml}, {await: {rolledOut: {deployment: web}}}";
 /// The new image cannot be pulled, which only the catalog of the last stage says.
-const BREAK: &str = "{ctl: 'set image deployment web web=example/web:2'}, {rest: 20s}";
+const BREAK: &str = "{ctl: 'set image deployment web web=example/web:2'}, {sleep: 20s}";
 /// The apiserver must find its own log when it restarts.
-const RESTART: &str = "{fault: {kill: apiserver-0}, for: 2s}, {rest: 10s}, {ctl: scale deployment web --replicas=3}, \
+const RESTART: &str = "{fault: {kill: apiserver-0}, for: 2s}, {sleep: 10s}, {ctl: scale deployment web --replicas=3}, \
                        {await: {rolledOut: {deployment: web}}}";
 
 fn scenario(steps: &str, images: &str) -> Scenario {

@@ -44,7 +44,7 @@ async fn lean_cluster_has_no_normal_events_and_no_log() -> anyhow::Result<()> {
 
 #[tokio::test]
 async fn lean_apiserver_that_is_killed_keeps_its_writes() -> anyhow::Result<()> {
-    let restart = "{fault: {kill: apiserver-0}, for: 2s}, {rest: 10s}, {ctl: scale deployment web --replicas=3}, \
+    let restart = "{fault: {kill: apiserver-0}, for: 2s}, {sleep: 10s}, {ctl: scale deployment web --replicas=3}, \
                    {await: {rolledOut: {deployment: web}}}";
     run(true, &format!("{DEPLOY}, {restart}")).await.map(drop)
 }

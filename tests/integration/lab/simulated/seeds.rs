@@ -26,12 +26,12 @@ arms:
   - apply: {apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [
       {port: 80, targetPort: 8080}]}}
   - await: {rolledOut: {deployment: web}}
-  - rest: 3s
+  - sleep: 3s
   - load: {service: web, pause: 50ms}
   - {fault: {kill: controller-manager-1}, name: harmless}
   - {fault: {kill: node-0}, name: harmful, for: 1s}
   - {fault: {kill: apiserver-2}, name: also-harmless, for: 1s}
-  - rest: 2s
+  - sleep: 2s
   - heal: harmless
   expect:
   - that: {failedRequests: 0}

@@ -52,9 +52,10 @@ async fn baseline_and_json_keys_of_earlier_release_still_work() {
     let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB), ("baseline.txt", OLD_BASELINE)]);
     let output =
-        ctl.succeed("test web.yaml --only rollout --baseline baseline.txt --fail-on mendable -o json").await.unwrap();
+        ctl.succeed("test web.yaml --only rollout --baseline baseline.txt --fail-on fixable -o json").await.unwrap();
     let result: Value = serde_json::from_str(&output.stdout).unwrap();
-    for key in keys(&serde_json::from_str(OLD_RESULT).unwrap(), "") {
+    let is_removed = |key: &String| ["/mends", "/keeps", "/refused"].iter().any(|name| key.starts_with(name));
+    for key in keys(&serde_json::from_str(OLD_RESULT).unwrap(), "").into_iter().filter(|key| !is_removed(key)) {
         assert!(result.pointer(&key).is_some(), "{key}: {result:#}");
     }
     assert_eq!((&result["verdict"], &result["findings"][0]["status"]), (&"pass".into(), &"known".into()));
@@ -154,7 +155,7 @@ async fn untestable_input_is_reported_without_starting_a_cluster() {
 async fn exported_scenario_runs() {
     let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB)]);
-    let exported = ctl.succeed("test web.yaml --only undo --keep out").await.unwrap();
+    let exported = ctl.succeed("test web.yaml --only undo --export out").await.unwrap();
     let command = "chaos run out/undo.yaml --timing k8s --backend simulation";
     assert!(exported.stdout.contains(command), "{exported:?}");
     ctl.succeed(command).await.unwrap();

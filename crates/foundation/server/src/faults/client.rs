@@ -93,20 +93,12 @@ impl FaultClient {
     /// Like [`Self::inject`], for a fault on pods.
     pub async fn inject_pod_fault(&self, name: &str, fault: PodFault) -> Result<(), FaultClientError> {
         let request = InjectPodFaultRequest { name: name.to_owned(), fault: Some(fault) };
-        match self.client.clone().inject_pod_fault(request).await {
-            Err(status) if status.code() == Code::Unimplemented => Err(FaultClientError::Rejected(
-                "an earlier release started this process; restart the cluster to use this fault".to_owned(),
-            )),
-            result => convert_response(result).map(drop),
-        }
+        convert_response(self.client.clone().inject_pod_fault(request).await).map(drop)
     }
 
-    /// Returns the active faults on pods. A process of an earlier release has none.
+    /// Returns the active faults on pods.
     pub async fn list_pod_faults(&self) -> Result<Vec<PodFaultStatus>, FaultClientError> {
-        match self.client.clone().list_pod_faults(ListRequest {}).await {
-            Err(status) if status.code() == Code::Unimplemented => Ok(Vec::new()),
-            result => Ok(convert_response(result)?.faults),
-        }
+        Ok(convert_response(self.client.clone().list_pod_faults(ListRequest {}).await)?.faults)
     }
 }
 

@@ -113,7 +113,7 @@ fn custom_rules_run_on_each_change_or_settled_state() {
     for (text, expected) in [
         ("always: size(objects) == 2", "mine"),
         ("whenSettled: size(objects) == 2", ""),
-        ("atRest: 'history.all(change, change.user == \"admin\")'", "mine"),
+        ("whenSettled: 'history.all(change, change.user == \"admin\")'", "mine"),
         ("always: oldObject == null && object.kind == 'Pod'", ""),
         ("always: object.spec.size == 1", "mine"),
     ] {

@@ -39,20 +39,12 @@ impl FaultKind for FullDisk {
     }
 
     fn generate(random: &mut Rng) -> Self {
-        Self::new(if random.bool() { Victim::RaftLeader } else { Victim::RaftFollower })
+        Self { of: if random.bool() { Victim::RaftLeader } else { Victim::RaftFollower } }
     }
 
     fn recognize(what: &What) -> Option<Effect> {
         let What::Disk(disk) = what else { return None };
         disk.full.then(|| Effect { text: "the disk is full".to_owned(), unit: Some(UNIT) })
-    }
-}
-
-impl FullDisk {
-    /// Fills the disks of these apiservers.
-    #[must_use]
-    pub fn new(of: Victim) -> Self {
-        Self { of }
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::bail;
+use anyhow::anyhow;
 use futures_util::future::join_all;
 use squall_cluster::{MemberName, ProcessState, Role};
 use squall_server::faults::{self, FaultClient, FaultClientError, PodEffect, PodFault, Receipt, Target};
@@ -58,21 +58,18 @@ impl Delivery {
             requests.push(async move {
                 let response = timeout(RESPONSE_TIMEOUT, client.inject_pod_fault(name, fault.clone())).await;
                 let confirmed = wanted.filter(|_| matches!(response, Ok(Ok(()))));
-                (member, Holder { client, confirmed }, matches!(response, Ok(Err(FaultClientError::Rejected(_)))))
+                (member, Holder { client, confirmed }, response)
             });
         }
         drop(cluster);
-        let mut outdated = None;
-        for (member, holder, is_rejected) in join_all(requests).await {
+        let mut result = Ok(());
+        for (member, holder, response) in join_all(requests).await {
             self.holders.insert(member, holder);
-            outdated = outdated.or(is_rejected.then_some(member));
-        }
-        match outdated {
-            Some(member) => {
-                bail!("{member} knows no faults on pods; restart the cluster if an earlier release started it")
+            if let Ok(Err(FaultClientError::Rejected(reason))) = response {
+                result = Err(anyhow!("{member} rejected the fault: {reason}"));
             }
-            None => Ok(()),
         }
+        result
     }
 
     /// Returns how often the fault has taken effect in the members that respond.

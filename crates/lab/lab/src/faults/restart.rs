@@ -50,15 +50,7 @@ impl FaultKind for Restart {
     }
 
     fn generate(random: &mut Rng) -> Self {
-        Self::of(Victim::generate(random))
-    }
-}
-
-impl Restart {
-    /// Restarts these members.
-    #[must_use]
-    pub fn of(victim: Victim) -> Self {
-        Self { victim }
+        Self { victim: Victim::generate(random) }
     }
 }
 

@@ -57,14 +57,6 @@ impl FaultKind for SlowDisk {
     }
 }
 
-impl SlowDisk {
-    /// Adds `sync` to each fsync of the victims.
-    #[must_use]
-    pub fn new(of: Victim, sync: Duration) -> Self {
-        Self { of, sync }
-    }
-}
-
 impl Display for SlowDisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "each fsync of {} takes {} longer", self.of, duration::format(self.sync))

@@ -13,16 +13,14 @@ use super::fault_step::{ChaosMesh, FaultStep};
 use super::node_steps::{AddNodes, Drain, RemoveNode};
 use super::step::{Application, Apply, Await, Barrier, Ctl, Heal, Resume, Run, Sleep, StartLoad, StartRecording, Step};
 
-/// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
-/// deprecated alias, which is accepted but not suggested in errors.
+/// Generates the list of step keys, and the function that deserializes the step for a key.
 macro_rules! forms {
-    ($($head:literal $(| $alias:literal)? => $variant:ident($type:ty)),* $(,)?) => {
+    ($($head:literal => $variant:ident($type:ty)),* $(,)?) => {
         const STEP_KEYS: &[&str] = &[$($head),*];
-        const STEP_KEY_ALIASES: &[&str] = &[$($($alias,)?)*];
 
         fn read<'de, M: MapAccess<'de>>(head: &str, fields: Fields<M>) -> Result<Step, M::Error> {
             match head {
-                $($head $(| $alias)? => <$type>::deserialize(MapAccessDeserializer::new(fields)).map(Step::$variant),)*
+                $($head => <$type>::deserialize(MapAccessDeserializer::new(fields)).map(Step::$variant),)*
                 other => Err(M::Error::unknown_field(other, STEP_KEYS)),
             }
         }
@@ -35,8 +33,8 @@ forms! {
     "apply" => Apply(Apply),
     "drain" => Drain(Drain),
     "await" => Await(Await),
-    "sleep" | "rest" => Sleep(Sleep),
-    "barrier" | "meet" => Barrier(Barrier),
+    "sleep" => Sleep(Sleep),
+    "barrier" => Barrier(Barrier),
     "load" => Load(StartLoad),
     "fault" => Fault(Box<FaultStep>),
     "heal" => Heal(Heal),
@@ -68,7 +66,7 @@ impl<'de> Visitor<'de> for StepVisitor {
     fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Step, M::Error> {
         let mut before = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
-            if STEP_KEYS.contains(&key.as_str()) || STEP_KEY_ALIASES.contains(&key.as_str()) {
+            if STEP_KEYS.contains(&key.as_str()) {
                 let fields = Fields { before: before.into_iter(), step_key: Some(key.clone()), value: None, rest: map };
                 return read(&key, fields);
             }

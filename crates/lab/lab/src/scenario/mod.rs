@@ -5,7 +5,6 @@
 //! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
 //! - `step`, `client_steps`, `fault_step` and `node_steps` define the steps. `load` defines the client requests, and `request_limits`
 //!   what is expected of them.
-//! - `alias` adds deprecated keys to the JSON Schema.
 //! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and
 //!   PersistentVolumeClaims. `observation` holds what conditions can observe, and `count` parses expected counts.
 //! - `argo_rollout` is the condition on an Argo Rollout.
@@ -13,7 +12,6 @@
 //! - `real_programs` finds the programs that keep a scenario from being simulated.
 //! - [`built_in`] holds the built-in scenarios.
 
-mod alias;
 mod argo_rollout;
 pub mod built_in;
 mod check;

@@ -285,19 +285,6 @@ arms:
     }
 
     #[test]
-    fn sleep_and_barrier_accept_old_keys_and_write_new_keys() {
-        for (step, written) in [
-            ("sleep: 1s", "sleep: 1s"),
-            ("rest: 1s", "sleep: 1s"),
-            ("barrier: start", "barrier: start"),
-            ("meet: start", "barrier: start"),
-        ] {
-            let yaml = read(&GOOD.replace("heal: cut", step)).unwrap().to_yaml();
-            assert!(yaml.contains(written), "{yaml}");
-        }
-    }
-
-    #[test]
     fn load_accepts_service_or_host_and_path() {
         for (form, text) in [
             ("{service: web}", "load of web"),

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::duration;
 
-use super::alias::key_alias;
 use super::client_steps::{Client, Program};
 use super::command_line;
 use super::condition::Condition;
@@ -198,20 +197,18 @@ fn is_false(value: &bool) -> bool {
 /// Waits until every other arm that has a barrier with this name has reached it or has finished.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = key_alias("barrier", "meet"))]
 pub struct Barrier {
     /// The name of the barrier.
-    #[serde(rename = "barrier", alias = "meet")]
+    #[serde(rename = "barrier")]
     pub name: String,
 }
 
 /// Waits for a fixed time.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
-#[schemars(transform = key_alias("sleep", "rest"))]
 pub struct Sleep {
     /// The time to sleep.
-    #[serde(rename = "sleep", alias = "rest", with = "duration")]
+    #[serde(rename = "sleep", with = "duration")]
     #[schemars(with = "String")]
     pub time: Duration,
 }

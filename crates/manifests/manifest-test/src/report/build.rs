@@ -12,10 +12,7 @@ use squall_objects::escape::visible;
 use super::account::{Entries, skipped_entry};
 use super::change::{change_report, untested_upgrades};
 use super::containers::{container_reports, failed_jobs, real_run_reports};
-use super::data::{
-    DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, SkippedReport,
-    TargetReport,
-};
+use super::data::{DecisionReport, FindingReport, FindingStatus, FixReport, Report, SkippedReport, TargetReport};
 use super::expressions::Expressions;
 use super::impact::Impact;
 use super::omission::Omission;
@@ -106,49 +103,10 @@ impl Report {
     fn add_finding(&mut self, target: &TargetOutcome, finding: &Finding, repository: &Repository) {
         let mut entry = finding_report(target, finding, repository);
         entry.standing = self.change.is_some().then_some(finding.standing);
-        let app = entry.workload.clone().unwrap_or_default();
-        if let Some(fix) = finding.fix() {
-            let comparisons = &fix.verification.comparisons;
-            let expressions = Expressions::for_finding(&target.model, finding);
-            self.fixes.push(FixSummary {
-                rule: finding.rule,
-                app,
-                file: entry.file.clone(),
-                line: entry.line,
-                about: entry.object.clone(),
-                why: entry.message.clone(),
-                change: fix
-                    .changes
-                    .iter()
-                    .map(|change| patch::one_line(&target.model.target, &expressions.restore(change)))
-                    .collect::<Vec<_>>()
-                    .join("\n"),
-                tried: describe_verification(fix),
-                is_proven: fix.verification.is_verified(),
-                sums: [
-                    comparisons.iter().map(|one| one.before).sum(),
-                    comparisons.iter().filter_map(|one| one.after).sum(),
-                ],
-            });
-        } else if let Some(decision) = &entry.decision {
-            self.notes.push(NoteSummary {
-                app,
-                text: format!("{}. {}", entry.message, decision.text),
-                tried: String::new(),
-            });
-        } else if finding.severity == Severity::Note {
-            let behavior = finding
-                .workload
-                .map(|index| &target.behaviors[index])
-                .filter(|_| finding.rule.has(Property::HiddenByRetries));
-            let tried = behavior.and_then(effect_of_retries);
-            entry.details.extend(tried.iter().map(|tried| format!("with retries: {tried}")));
-            self.notes.push(NoteSummary { app, text: entry.message.clone(), tried: tried.unwrap_or_default() });
-        } else if finding.workload.is_none() && finding.severity == Severity::Error {
-            let object = Some(&entry.object).filter(|object| !object.is_empty()).map(|object| format!("{object}: "));
-            let lines = [object.unwrap_or_default() + &entry.message].into_iter().chain(entry.details.clone());
-            let rejection = [format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")];
-            self.rejected.extend((!self.rejected.contains(&rejection)).then_some(rejection));
+        let is_plain_note = finding.severity == Severity::Note && finding.fix().is_none() && entry.decision.is_none();
+        if is_plain_note && finding.rule.has(Property::HiddenByRetries) {
+            let tried = finding.workload.and_then(|index| effect_of_retries(&target.behaviors[index]));
+            entry.details.extend(tried.map(|tried| format!("with retries: {tried}")));
         }
         self.findings.push(entry);
     }

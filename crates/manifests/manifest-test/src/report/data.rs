@@ -11,7 +11,7 @@ use squall_lab::runner::Backend;
 use squall_manifest_files::gap::Cause;
 
 pub use self::environment::{Action, EnvironmentReport, ObjectChange};
-pub use self::finding::{DecisionReport, EditReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary};
+pub use self::finding::{DecisionReport, EditReport, FindingReport, FindingStatus, FixReport};
 use super::container_data::{ContainerReport, RealRunReport};
 use super::omission::Omission;
 use super::row::Row;
@@ -68,15 +68,6 @@ pub struct Report {
     /// Problems with the test machine, as opposed to the manifests.
     #[serde(rename = "doubts")]
     pub warnings: Vec<String>,
-    /// The findings with a fix, in the format of earlier releases.
-    #[serde(rename = "mends")]
-    pub fixes: Vec<FixSummary>,
-    /// The notes, and the choices that the user has to make, in the format of earlier releases.
-    #[serde(rename = "keeps")]
-    pub notes: Vec<NoteSummary>,
-    /// The location and message of each rejected file or object, in the format of earlier releases.
-    #[serde(rename = "refused")]
-    pub rejected: Vec<[String; 2]>,
     /// How long the test took.
     pub seconds: f64,
 }

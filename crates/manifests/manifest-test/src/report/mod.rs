@@ -46,7 +46,7 @@ pub use brief::{brief, next_step};
 pub use container_data::{ContainerMode, ContainerReport, RealRunReport};
 pub use data::{
     ChangeReport, Coverage, DecisionReport, EditReport, FileReport, FileStatus, FindingReport, FindingStatus,
-    FixReport, FixSummary, NoteSummary, Report, SkippedReport, TargetReport, Verdict, WorkloadReport,
+    FixReport, Report, SkippedReport, TargetReport, Verdict, WorkloadReport,
 };
 pub(crate) use expressions::Expressions;
 pub use fixed::fixed_manifests;

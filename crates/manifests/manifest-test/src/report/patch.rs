@@ -153,34 +153,6 @@ fn block(value: &Value, indentation: usize) -> String {
     fields.into_iter().map(line).collect()
 }
 
-/// Returns a change as one line of YAML. The line starts at the outermost field that the document does not have yet.
-pub fn one_line(target: &Target, change: &Change) -> String {
-    let (document, pointer, value) = match change {
-        Change::Add(object) => return to_inline_yaml(object),
-        Change::Remove { pointer, .. } => {
-            return format!("remove {}", quote_if_needed(&unescape(pointer.rsplit('/').next().unwrap_or_default())));
-        }
-        Change::Move { document, from, index, to } => {
-            let item = target.documents[*document].text(&format!("{from}/{index}/name"));
-            return format!("move {} to {}", quote_if_needed(item), to.rsplit('/').next().unwrap_or_default());
-        }
-        Change::Set { document, pointer, value } => (&target.documents[*document].json, pointer.as_str(), value),
-    };
-    let (mut pointer, mut text) = match pointer.strip_suffix("/-") {
-        Some(list) => (list, format!("[{}]", to_inline_yaml(value))),
-        None => (pointer, to_inline_yaml(value)),
-    };
-    while let Some((parent, name)) = pointer.rsplit_once('/') {
-        text = format!("{}: {text}", quote_if_needed(&unescape(name)));
-        if document.pointer(parent).is_some_and(|parent| !parent.is_null()) {
-            break;
-        }
-        text = format!("{{{text}}}");
-        pointer = parent;
-    }
-    text
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -207,7 +179,6 @@ mod tests {
         let container = json!({"name": "y1", "args": ["a b"], "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}});
         let expected = json!({"spec": {"containers": [container], "list": [{"key": "1"}], "a/b": null}});
         assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
-        assert_eq!(one_line(&target, &changes[0]), "lifecycle: {preStop: {sleep: {seconds: 5}}}");
     }
 
     #[test]
@@ -224,7 +195,6 @@ mod tests {
             "initContainers": [{"name": "first"}, {"name": "y1", "image": "sql", "restartPolicy": "Always"}],
         }});
         assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
-        assert_eq!(one_line(&target, &changes[1]), "move y1 to initContainers");
     }
 
     #[test]

@@ -72,9 +72,6 @@ impl Report {
         texts.extend(self.files.iter_mut().flat_map(|file| &mut file.reason));
         texts.extend(self.containers.iter_mut().map(|container| &mut container.about));
         texts.extend(self.real_runs.iter_mut().map(|run| &mut run.about));
-        texts.extend(self.fixes.iter_mut().flat_map(|fix| [&mut fix.why, &mut fix.change, &mut fix.tried]));
-        texts.extend(self.notes.iter_mut().map(|note| &mut note.text));
-        texts.extend(self.rejected.iter_mut().map(|[_, message]| message));
         for connection in self.targets.iter_mut().flat_map(|target| &mut target.connections) {
             texts.extend(&mut connection.failure);
             if let Peer::Address(address) = &mut connection.callee {

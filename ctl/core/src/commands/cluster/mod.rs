@@ -6,7 +6,6 @@ mod members;
 mod readiness;
 mod real_images;
 mod request;
-mod signals;
 mod status;
 mod up;
 
@@ -28,7 +27,6 @@ use crate::cluster_selection::LocalCluster;
 use crate::commands::fault::warn;
 use crate::failure::Failure;
 use crate::output::{line, line_error, text};
-use signals::Signal;
 
 /// How long `cluster check` waits for an apiserver that lags.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -44,11 +42,6 @@ pub async fn run(command: ClusterCommand, selected: &LocalCluster, namespace: Op
         ClusterCommand::Check => check(dir).await,
         ClusterCommand::Metrics(args) => metrics(&args, dir).await,
         ClusterCommand::Request(args) => request::run(&args, dir, namespace).await,
-        ClusterCommand::Kill(args) => signals::send(Signal::Kill, &args, dir, namespace).await,
-        ClusterCommand::Stop(args) => signals::send(Signal::Stop, &args, dir, namespace).await,
-        ClusterCommand::Pause(args) => signals::send(Signal::Pause, &args, dir, namespace).await,
-        ClusterCommand::Resume(args) => signals::send(Signal::Resume, &args, dir, namespace).await,
-        ClusterCommand::Restart(args) => signals::send(Signal::Restart, &args, dir, namespace).await,
         ClusterCommand::Add(args) => members::add(&args, dir).await,
         ClusterCommand::Remove(args) => members::remove(&args, dir).await,
         ClusterCommand::Logs(args) => logs(&args, dir),

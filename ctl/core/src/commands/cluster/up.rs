@@ -266,6 +266,5 @@ fn matches_flags(actual: &Options, requested: &TopologyArgs, expected: &Options)
         && (!requested.retry_backends || actual.retry_backends)
         && (!requested.late_services || actual.late_services)
         && (!requested.no_journal || !actual.journal)
-        && (!requested.write_log || actual.journal)
         && (requested.without.is_empty() || actual.without == expected.without)
 }

@@ -18,21 +18,16 @@ use squall_lab::faults::ledger::{self, ActiveFault, Healed, Selection, active_fa
 use squall_lab::faults::{Fault, Target, Victim};
 use squall_server::Timing;
 
-pub use session::Session;
-
 use crate::cli::{ExperimentArgs, FaultCommand, FaultFlags, FaultListArgs, HealArgs, InjectArgs};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{line, line_error, print_cells, text};
+use session::Session;
 
 /// Runs a command.
 pub async fn run(command: FaultCommand, dir: &Path, namespace: Option<&str>) -> Result<(), Failure> {
     let namespace = namespace.unwrap_or("default");
     match command {
         FaultCommand::Inject(InjectArgs { faults, flags }) => inject(&faults, flags, dir, namespace).await,
-        FaultCommand::Disk(args) => {
-            let InjectArgs { faults, flags } = args.into();
-            inject(&faults, flags, dir, namespace).await
-        }
         FaultCommand::Apply(args) => apply(&args, dir, namespace).await,
         FaultCommand::Follow { faults, flags } => {
             let faults: Result<Vec<Fault>, _> = faults.iter().map(|fault| serde_json::from_str(fault)).collect();
@@ -71,7 +66,7 @@ async fn apply(args: &ExperimentArgs, dir: &Path, namespace: &str) -> Result<(),
 }
 
 /// Injects or arms faults, and waits for those that have a duration and no trigger.
-pub async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
+async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: &str) -> Result<(), Failure> {
     faults.iter().try_for_each(Fault::check).map_err(|problem| Failure::usage("fault", &problem))?;
     let faults = &with_whole_nodes(faults);
     // A fault on requests ends with the process that intercepts them.
@@ -83,7 +78,7 @@ pub async fn inject(faults: &[Fault], flags: FaultFlags, dir: &Path, namespace: 
 }
 
 /// Turns the same signal to a node's kubelet and to its runtime into one to the node, which also stops its containers.
-pub fn with_whole_nodes(faults: &[Fault]) -> Vec<Fault> {
+fn with_whole_nodes(faults: &[Fault]) -> Vec<Fault> {
     let signals: [fn(Target) -> Fault; 3] =
         [|it| Fault::Kill(it.into()), |it| Fault::Terminate(it.into()), |it| Fault::Pause(it.into())];
     let mut merged = faults.to_vec();
@@ -120,7 +115,7 @@ async fn list(args: &FaultListArgs, dir: &Path) -> Result<(), Failure> {
 }
 
 async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
-    let healed = heal_selection(dir, args.name.as_deref().map_or(Selection::All, Selection::Name)).await?;
+    let healed = ledger::heal(&mut open(dir)?, args.name.as_deref().map_or(Selection::All, Selection::Name)).await?;
     if healed.is_empty()
         && let Some(name) = &args.name
     {
@@ -131,11 +126,6 @@ async fn heal(args: &HealArgs, dir: &Path) -> Result<(), Failure> {
     }
     let report = |healed: Healed| healed.describe().map(|text| line(&text)).map_err(Failure::from).err();
     Failure::all(healed.into_iter().filter_map(report).collect())
-}
-
-/// Heals faults.
-pub async fn heal_selection(dir: &Path, selection: Selection<'_>) -> Result<Vec<Healed>, Failure> {
-    Ok(ledger::heal(&mut open(dir)?, selection).await?)
 }
 
 /// Reports that the ledger could not be used. That must not keep a cluster from being operated.

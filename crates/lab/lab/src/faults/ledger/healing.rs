@@ -28,8 +28,6 @@ pub enum Selection<'a> {
     Id(u64),
     /// The faults or the part with this name, or a stopped or frozen member or node.
     Name(&'a str),
-    /// These members, if they are stopped or frozen.
-    Members(&'a [MemberName]),
 }
 
 /// The result of healing one fault.
@@ -69,7 +67,6 @@ impl Selection<'_> {
             Self::All => true,
             Self::Id(id) => entry.id == id,
             Self::Name(name) => entry.name == name || entry.key == name,
-            Self::Members(_) => false,
         }
     }
 
@@ -84,8 +81,6 @@ impl Selection<'_> {
             _ if self.includes_all_of(entry) => true,
             Self::Name(name) if is_for_runtime => name == runtime.to_string() || is_of_node(name),
             Self::Name(name) => part.name == name || (part.state.is_some() && is_of_node(name)),
-            Self::Members(members) if is_for_runtime => members.contains(&runtime),
-            Self::Members(members) => part.state.is_some() && members.contains(&part.member),
             Self::All | Self::Id(_) => false,
         }
     }

@@ -73,8 +73,6 @@ async fn ask(cluster: &Cluster, member: MemberName) -> Vec<Part> {
             let own = own.into_iter().filter_map(|fault| Part::of_injection(member, fault));
             return own.chain(on_pods.into_iter().filter_map(|status| Part::of_pods(member, status))).collect();
         }
-        // A runtime that an earlier release started does not respond.
-        _ if member.role == Role::Runtime => return Vec::new(),
         Ok(Err(error)) => format!("{error:#}"),
         Err(_) => format!("no response within {QUERY_TIMEOUT:?}"),
     };

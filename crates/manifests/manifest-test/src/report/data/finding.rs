@@ -126,45 +126,6 @@ pub struct DecisionReport {
     pub(crate) excerpt: String,
 }
 
-/// A finding with a fix, in the format of earlier releases.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct FixSummary {
-    /// The rule.
-    pub rule: Rule,
-    /// The workload's name in the report.
-    pub app: String,
-    /// The file.
-    pub file: String,
-    /// The line.
-    pub line: u64,
-    /// The object or container that the finding is about.
-    pub about: String,
-    /// What is wrong.
-    pub why: String,
-    /// The changes, one line of YAML each.
-    pub change: String,
-    /// What the runs with the fix showed.
-    pub tried: String,
-    /// Whether the fix is verified.
-    pub is_proven: bool,
-    /// The effect of the problem, such as the number of failed requests, before and after the fix. Each number is a sum
-    /// over the checks that ran again.
-    pub sums: [usize; 2],
-}
-
-/// A note, or a choice that the user has to make, in the format of earlier releases.
-#[derive(Debug, Clone, Serialize, JsonSchema)]
-pub struct NoteSummary {
-    /// The workload's name in the report.
-    pub app: String,
-    /// The note.
-    pub text: String,
-    /// The number of failed requests without and with client retries, such as `240 → 0`. Empty unless retries were
-    /// tried and helped.
-    pub tried: String,
-}
-
 impl FindingReport {
     /// Whether the finding fails the test.
     #[must_use]
