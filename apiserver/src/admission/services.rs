@@ -7,7 +7,7 @@ use std::ops::RangeInclusive;
 use squall_api::core::v1::Service;
 use squall_api::field::{Errors, Path};
 use squall_api::{Error, Kind};
-use squall_server::flags::Cidr;
+use squall_server::flags::Ipv4Net;
 
 use crate::keys;
 
@@ -25,13 +25,15 @@ pub struct Range {
 impl Range {
     /// Parses a range such as `127.64.0.0/20`.
     pub fn parse(text: &str) -> Result<Self, String> {
-        Self::from_cidr(text.parse()?)
+        Self::from_cidr(
+            text.parse().map_err(|_| format!("invalid address range {text:?}: expected a CIDR like 127.64.0.0/20"))?,
+        )
     }
 
     /// Creates a range from a CIDR, which must contain between 4 and 2^20 addresses.
-    pub fn from_cidr(cidr: Cidr) -> Result<Self, String> {
-        match cidr.bits() {
-            bits @ 2..=20 => Ok(Self { base: u32::from(cidr.base()), bits }),
+    pub fn from_cidr(cidr: Ipv4Net) -> Result<Self, String> {
+        match cidr.prefix_len() {
+            12..=30 => Ok(Self { base: cidr.network().to_bits(), bits: cidr.hostmask().to_bits().count_ones() }),
             _ => Err(format!("the address range {cidr} is too large or too small; use a prefix of 12 to 30")),
         }
     }

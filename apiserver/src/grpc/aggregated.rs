@@ -14,12 +14,13 @@ use serde_json::{Value, json};
 use squall_api::apiregistration::v1::ApiService;
 use squall_api::error::Reason;
 use squall_api::kinds::CustomName;
+use squall_api::url::percent_encode;
 use squall_api::{Error, Kind, Object};
 use squall_proto::squall::api::v1 as proto;
 
 use crate::aggregation::{Attributes, Backend, Route, route};
 use crate::handlers::Handlers;
-use crate::request::{KindResolver, percent_encode};
+use crate::request::KindResolver;
 
 const JSON: &str = "application/json";
 const TIMEOUT: Duration = Duration::from_secs(5);

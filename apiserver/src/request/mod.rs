@@ -8,7 +8,7 @@ mod served;
 mod subresource;
 
 pub use options::{Ownership, Protocol, WriteOptions};
-pub use percent::{percent_decode, percent_encode};
+pub use percent::percent_decode;
 pub use resource::ResourceRef;
 pub use served::{BuiltInKinds, KindResolver, ServedKind};
 pub use subresource::{StreamKind, Subresource};

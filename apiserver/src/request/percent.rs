@@ -1,4 +1,4 @@
-//! The percent-encoding of URLs.
+//! Decodes percent-encoding as strictly as Go does.
 
 /// Decodes the percent-encoding of a path segment or of a header name. Returns `None` if an escape is malformed or the
 /// result is not UTF-8.
@@ -14,12 +14,4 @@ pub fn percent_decode(part: &str) -> Option<String> {
         }
     }
     String::from_utf8(bytes).ok()
-}
-
-/// Encodes a path segment or the value of a query parameter.
-pub fn percent_encode(part: &str) -> String {
-    let is_unreserved = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    part.bytes()
-        .map(|byte| if is_unreserved(byte) { char::from(byte).into() } else { format!("%{byte:02X}") })
-        .collect()
 }

@@ -77,6 +77,7 @@ pub mod structural;
 pub mod table;
 pub mod timing;
 pub mod token_volume;
+pub mod url;
 pub mod warnings;
 mod yaml;
 

@@ -15,7 +15,7 @@ pub fn text(path: impl AsRef<Path>) -> io::Result<String> {
 
 /// Reads all text from `input`.
 pub fn text_of(input: impl Read) -> io::Result<String> {
-    encoding::text(bytes_of(input)?).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))
+    encoding::text(&bytes_of(input)?).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))
 }
 
 #[cfg(test)]

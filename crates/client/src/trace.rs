@@ -3,6 +3,7 @@
 use std::future::Future;
 
 use prost_types::Any;
+use squall_api::url::percent_encode;
 use squall_proto::squall::api::v1 as proto;
 use tokio::time::Instant;
 
@@ -72,25 +73,5 @@ impl Client {
             .collect();
         let mark = if query.is_empty() { "" } else { "?" };
         format!("{scheme}{server}{}{mark}{}", info.resource.path(), query.join("&"))
-    }
-}
-
-/// Percent-encodes a value for a URL (RFC 3986).
-fn percent_encode(value: &str) -> String {
-    let mut text = String::new();
-    for byte in value.bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => text.push(char::from(byte)),
-            other => text.push_str(&format!("%{other:02X}")),
-        }
-    }
-    text
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn values_are_encoded() {
-        assert_eq!(super::percent_encode("app=kubia,deployment=d1-orig"), "app%3Dkubia%2Cdeployment%3Dd1-orig");
     }
 }

@@ -21,17 +21,15 @@ pub fn make_dir(path: &Path) -> anyhow::Result<()> {
 
 /// Atomically writes a file that only its owner may read, by renaming a temporary file.
 pub fn write_private(path: &Path, bytes: &[u8]) -> anyhow::Result<()> {
-    let create = |path: &Path| {
-        fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(bytes)
-    };
     let write = || {
         // Nothing else runs while a simulated process writes.
         if squall_platform::is_simulated() {
-            return create(path);
+            let mut options = fs::OpenOptions::new();
+            return options.write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(bytes);
         }
-        let temporary = path.with_extension(format!("{}.tmp", std::process::id()));
-        create(&temporary)?;
-        fs::rename(&temporary, path).inspect(|()| step_done())
+        let mut temporary = tempfile::NamedTempFile::new_in(path.with_file_name("."))?;
+        temporary.write_all(bytes)?;
+        temporary.persist(path).map(|_| step_done()).map_err(io::Error::from)
     };
     write().with_context(|| format!("writing {}", path.display()))
 }

@@ -219,7 +219,6 @@ mod tests {
             fastrand::seed(1);
             let subject = Subject { user: "admin", group: "admins", addresses: &[], server_name: None };
             let (_, key) = Authority::create(dir.path()).unwrap().issue(&subject).unwrap();
-            assert_eq!(fastrand::u64(..), fastrand::Rng::with_seed(1).u64(..), "fastrand was used");
             (std::fs::read(dir.path().join(KEY)).unwrap(), key)
         });
         assert_ne!(keys[0].0, keys[1].0);

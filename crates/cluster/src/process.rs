@@ -4,6 +4,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use procfs_core::FromRead;
+use procfs_core::process::Stat;
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde::{Deserialize, Serialize};
 use squall_platform::sim;
@@ -58,7 +60,7 @@ impl ProcessId {
     pub fn of(pid: u32) -> anyhow::Result<Self> {
         let pid = i32::try_from(pid).context("converting the pid")?;
         let Some(stat) = read_stat(pid) else { bail!("process {pid} exited immediately") };
-        Ok(Self { pid, started: stat.started })
+        Ok(Self { pid, started: stat.starttime })
     }
 
     /// Returns the PID, which may be reused once the process has exited.
@@ -69,10 +71,10 @@ impl ProcessId {
     /// Returns the current state of the process.
     pub fn state(self) -> ProcessState {
         match read_stat(self.pid) {
-            Some(stat) if stat.started == self.started => match stat.state {
+            Some(stat) if stat.starttime == self.started => match stat.state {
                 // The main thread has exited, but a thread that is waiting for the disk still holds the files and
                 // ports.
-                'Z' if stat.threads > 1 => ProcessState::Running,
+                'Z' if stat.num_threads > 1 => ProcessState::Running,
                 'Z' | 'X' => ProcessState::Stopped,
                 'T' | 't' => ProcessState::Paused,
                 _ => ProcessState::Running,
@@ -106,23 +108,8 @@ impl ProcessId {
     }
 }
 
-/// The fields of `/proc/PID/stat` that are needed.
-struct ProcStat {
-    state: char,
-    threads: u32,
-    /// The start time, in clock ticks since boot.
-    started: u64,
-}
-
-fn read_stat(pid: i32) -> Option<ProcStat> {
-    let stat = squall_server::files::utf8(format!("/proc/{pid}/stat")).ok()?;
-    // The name is in parentheses and may contain any character.
-    let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
-    Some(ProcStat {
-        state: fields.first()?.chars().next()?,
-        threads: fields.get(17)?.parse().ok()?,
-        started: fields.get(19)?.parse().ok()?,
-    })
+fn read_stat(pid: i32) -> Option<Stat> {
+    Stat::from_file(format!("/proc/{pid}/stat")).ok()
 }
 
 /// Sleeps between polls for a condition that has no event, such as the exit of a non-child process or the release of a

@@ -4,6 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use procfs_core::FromRead;
+use procfs_core::process::{Schedstat, SmapsRollup, Stat, Status};
 use serde::Serialize;
 
 /// The usage of a process at one moment.
@@ -29,7 +31,8 @@ impl Usage {
     /// values of several processes add up to their total memory usage.
     #[must_use]
     pub fn proportional_mib(pid: i32) -> Option<f64> {
-        bytes_in(&format!("/proc/{pid}/smaps_rollup"), "Pss:").map(mib)
+        let rollup = SmapsRollup::from_file(format!("/proc/{pid}/smaps_rollup")).ok()?.memory_map_rollup;
+        rollup.iter().next()?.extension.map.get("Pss").copied().map(mib)
     }
 
     /// Returns the resident memory, in MiB.
@@ -54,23 +57,10 @@ fn mib(bytes: u64) -> f64 {
 const TICK: Duration = Duration::from_millis(10);
 
 fn read_usage(pid: i32) -> Option<Usage> {
-    let stat = squall_server::files::utf8(format!("/proc/{pid}/stat")).ok()?;
-    // The process name is in parentheses and may contain any character. User and system time are the 12th and 13th
-    // fields after the name.
-    let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
-    let ticks = fields.next()?.parse::<u32>().ok()? + fields.next()?.parse::<u32>().ok()?;
-    let statm = squall_server::files::utf8(format!("/proc/{pid}/statm")).ok()?;
-    let pages: u64 = statm.split(' ').nth(1)?.parse().ok()?;
-    let page = u64::try_from(rustix::param::page_size()).ok()?;
-    let peak_bytes = bytes_in(&format!("/proc/{pid}/status"), "VmHWM:")?;
-    Some(Usage { cpu: TICK * ticks, resident_bytes: pages * page, peak_bytes })
-}
-
-/// Reads a line like `Pss:  512 kB` from a file.
-fn bytes_in(file: &str, label: &str) -> Option<u64> {
-    let text = squall_server::files::utf8(file).ok()?;
-    let amount = text.lines().find_map(|line| line.strip_prefix(label))?.trim().strip_suffix(" kB")?;
-    Some(amount.parse::<u64>().ok()?.saturating_mul(1 << 10))
+    let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
+    let status = Status::from_file(format!("/proc/{pid}/status")).ok()?;
+    let ticks = u32::try_from(stat.utime + stat.stime).ok()?;
+    Some(Usage { cpu: TICK * ticks, resident_bytes: status.vmrss? << 10, peak_bytes: status.vmhwm? << 10 })
 }
 
 /// How long a thread has run, and how long it was runnable but had to wait.
@@ -96,16 +86,15 @@ impl ThreadTime {
     }
 
     fn read(thread: &str, dir: &Path) -> Option<Self> {
-        let text = squall_server::files::utf8(dir.join("schedstat")).ok()?;
-        let mut numbers = text.split_whitespace().map_while(|field| field.parse().ok());
-        let [ran, waited] = [numbers.next()?, numbers.next()?].map(Duration::from_nanos);
-        Some(Self { thread: thread.parse().ok()?, ran, waited, turns: numbers.next()? })
+        let times = Schedstat::from_file(dir.join("schedstat")).ok()?;
+        let [ran, waited] = [times.sum_exec_runtime, times.run_delay].map(Duration::from_nanos);
+        Some(Self { thread: thread.parse().ok()?, ran, waited, turns: times.pcount })
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{ThreadTime, read_usage};
+    use super::{ThreadTime, Usage, read_usage};
 
     #[test]
     fn usage_reports_memory_and_cpu() {
@@ -113,6 +102,7 @@ mod tests {
         let before = read_usage(pid).unwrap();
         assert!(before.resident_bytes > 1 << 20, "{before:?}");
         assert!(before.peak_bytes >= before.resident_bytes - (1 << 20), "{before:?}");
+        assert!((0.1..=2.0 * before.peak_mib()).contains(&Usage::proportional_mib(pid).unwrap()), "{before:?}");
         while read_usage(pid).unwrap().cpu == before.cpu {
             std::hint::black_box((0..100_000u64).sum::<u64>());
         }

@@ -45,5 +45,5 @@ async fn fetch(address: SocketAddr, uri: &Uri) -> anyhow::Result<String> {
     let response = sender.send_request(request).await?;
     anyhow::ensure!(response.status().is_success(), "server reported {}", response.status());
     let body = Limited::new(response.into_body(), MAX_BYTES).collect().await.map_err(|error| anyhow::anyhow!(error))?;
-    encoding::text(body.to_bytes().to_vec()).map_err(anyhow::Error::msg)
+    encoding::text(&body.to_bytes()).map_err(anyhow::Error::msg)
 }

@@ -150,44 +150,17 @@ fn expand_paths(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Expands `*` and `?` in the last path component, as a shell does. Returns the path itself if nothing matches.
+/// Expands a pattern with `*` or `?` in the last path component, as a shell does. Returns the path itself if nothing matches.
 fn expand_glob(path: &Path) -> Vec<PathBuf> {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| name.contains(['*', '?']));
-    let Some(pattern) = name.filter(|_| !resolve(path).exists()) else { return vec![path.to_owned()] };
+    let glob = name.filter(|_| !resolve(path).exists()).and_then(|name| globset::Glob::new(name).ok());
+    let Some(pattern) = glob.map(|glob| glob.compile_matcher()) else { return vec![path.to_owned()] };
     let dir = path.parent().unwrap_or(Path::new(""));
     let listed = std::fs::read_dir(resolve(if dir.as_os_str().is_empty() { Path::new(".") } else { dir }));
     let names = listed.into_iter().flatten().flatten().filter_map(|entry| entry.file_name().into_string().ok());
-    let mut found: Vec<PathBuf> = names.filter(|name| matches_glob(name, pattern)).map(|name| dir.join(name)).collect();
+    let mut found: Vec<PathBuf> = names.filter(|name| pattern.is_match(name)).map(|name| dir.join(name)).collect();
     found.sort();
     if found.is_empty() { vec![path.to_owned()] } else { found }
-}
-
-fn matches_glob(name: &str, pattern: &str) -> bool {
-    let name: Vec<char> = name.chars().collect();
-    let pattern: Vec<char> = pattern.chars().collect();
-    let mut name_index = 0;
-    let mut pattern_index = 0;
-    // The point to backtrack to after a mismatch, as `(index of the latest * in the pattern, index in the name where
-    // the text matched by that * ends)`. Each retry lets the `*` match one more character.
-    let mut backtrack = None;
-    while let Some(letter) = name.get(name_index) {
-        match (pattern.get(pattern_index), backtrack) {
-            (Some('*'), _) => {
-                backtrack = Some((pattern_index, name_index));
-                pattern_index += 1;
-            }
-            (Some(expected), _) if *expected == '?' || expected == letter => {
-                name_index += 1;
-                pattern_index += 1;
-            }
-            (_, Some((star_index, star_end))) => {
-                backtrack = Some((star_index, star_end + 1));
-                (name_index, pattern_index) = (star_end + 1, star_index + 1);
-            }
-            (_, None) => return false,
-        }
-    }
-    pattern.iter().skip(pattern_index).all(|letter| *letter == '*')
 }
 
 /// Returns the manifest files in a directory, or else the path itself.
@@ -344,10 +317,11 @@ mod tests {
             ("web-1.yaml", "web-?.*", true),
             ("web-.yaml", "web-?.*", false),
             ("aab", "*ab*", true),
-            ("", "*", true),
-            ("a", "", false),
+            ("web-1.yaml", "web-[12].*", true),
         ] {
-            assert_eq!(matches_glob(name, pattern), expected, "{name} {pattern}");
+            let dir = tempfile::tempdir().unwrap();
+            std::fs::write(dir.path().join(name), "").unwrap();
+            assert_eq!(expand_glob(&dir.path().join(pattern)) == [dir.path().join(name)], expected, "{name} {pattern}");
         }
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use squall_cluster::{Cluster, Lifetime, Options, Suite, wait_until_ready, write_private};
 use squall_ctl_core::failure::Failure;
 use squall_ctl_core::output::line_error;
-use squall_server::flags::Cidr;
+use squall_server::flags::Ipv4Net;
 
 use super::Shutdown;
 use super::flags::Flags;
@@ -160,7 +160,7 @@ fn address(flags: &Flags) -> Result<SocketAddr, Failure> {
 /// Returns whether `range` can be used as the Service range, which must be IPv4 with a prefix from /12 to /30. For any
 /// other range, the cluster uses its default.
 fn is_usable_range(range: &str) -> bool {
-    range.parse::<Cidr>().is_ok_and(|range| (2..=20).contains(&range.bits()))
+    range.parse::<Ipv4Net>().is_ok_and(|range| (12..=30).contains(&range.prefix_len()))
 }
 
 /// Copies the suite's certificates to the directory where the apiserver expects them.

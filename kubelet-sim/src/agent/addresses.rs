@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use squall_server::flags::Cidr;
+use squall_server::flags::Ipv4Net;
 
 /// The address range of one node. The first host address belongs to the node itself, and the others are for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,9 +14,9 @@ pub struct PodRange {
 
 impl PodRange {
     /// Creates a range from a CIDR block, which must contain 8 to 65,536 addresses.
-    pub fn from_cidr(cidr: Cidr) -> Result<Self, String> {
-        match cidr.bits() {
-            bits @ 3..=16 => Ok(Self { base: u32::from(cidr.base()), size: 1 << bits }),
+    pub fn from_cidr(cidr: Ipv4Net) -> Result<Self, String> {
+        match cidr.prefix_len() {
+            16..=29 => Ok(Self { base: cidr.network().to_bits(), size: cidr.hostmask().to_bits().saturating_add(1) }),
             _ => Err(format!("the address range {cidr} is too large or too small; use a prefix of 16 to 29")),
         }
     }

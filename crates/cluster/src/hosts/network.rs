@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
 
 use serde::{Deserialize, Serialize};
-use squall_server::flags::Cidr;
+use squall_server::flags::Ipv4Net;
 
 /// The third byte of the first node's addresses.
 const FIRST_NODE: usize = 64;
@@ -75,10 +75,11 @@ impl TryFrom<String> for Network {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let range: Cidr = text.parse()?;
-        let [first, second, ..] = range.base().octets();
-        if range.bits() != 16 || Ipv4Addr::new(first, second, 0, 0).is_multicast() || first == 0 {
-            return Err(format!("the network {text} must be a /16, like 10.77.0.0/16"));
+        let invalid = || format!("the network {text} must be a /16, like 10.77.0.0/16");
+        let range: Ipv4Net = text.parse().map_err(|_| invalid())?;
+        let [first, second, ..] = range.network().octets();
+        if range.prefix_len() != 16 || range.network().is_multicast() || first == 0 {
+            return Err(invalid());
         }
         Ok(Self([first, second]))
     }

@@ -74,7 +74,7 @@ impl Filter {
     /// cluster are loopback addresses.
     #[must_use]
     pub fn may_leave_cluster(&self, from: IpAddr, protocol: &str, port: u16) -> bool {
-        has_rule(&self.egress, from, protocol, port, |block| !block.network.is_loopback())
+        has_rule(&self.egress, from, protocol, port, |block| !block.is_loopback())
     }
 }
 

@@ -18,7 +18,7 @@ mod tests;
 mod users;
 mod watched;
 
-pub use addresses::{Block, Cidr};
+pub use addresses::Block;
 pub use compile::{Cluster, compile};
 pub use evaluate::{Blocked, Peer, blocks_egress, blocks_ingress};
 pub use filter::{AddressRule, Filter, IsolatedPods, PortRange, Rules};

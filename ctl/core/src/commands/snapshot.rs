@@ -1,10 +1,11 @@
 //! `squall snapshot`: saves, verifies and restores snapshots of a cluster's data.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use serde_json::json;
 use squall_cluster::{Cluster, SnapshotSummary, own_name, snapshot_summary};
-use tokio::fs::{self, File};
+use tempfile::NamedTempFile;
+use tokio::fs::File;
 
 use super::cluster::options_from_topology;
 use crate::cli::{Global, RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
@@ -29,44 +30,26 @@ async fn save(context: &Context, args: &SaveArgs) -> Result<(), Failure> {
     }
     context.require_own_identity("snapshot save")?;
     let mut interruption = Interruption::listen()?;
-    let temp = temp_path(&args.file);
-    let saved = tokio::select! {
-        saved = write(context, &temp) => saved,
-        signal = interruption.wait() => Err(Failure::error(format!("interrupted by {signal}"))),
+    // The snapshot contains secrets, and only its owner can read a temporary file.
+    let dir = &args.file.with_file_name(".");
+    let temp = NamedTempFile::new_in(dir).map_err(|error| io_failure(&args.file, &error))?;
+    let summary = tokio::select! {
+        saved = write(context, &temp) => saved?,
+        signal = interruption.wait() => return Err(Failure::error(format!("interrupted by {signal}"))),
     };
-    let summary = match saved {
-        Ok(summary) => summary,
-        Err(failure) => {
-            // The file may not exist.
-            drop(fs::remove_file(&temp).await);
-            return Err(failure);
-        }
-    };
-    fs::rename(&temp, &args.file).await.map_err(|error| io_failure(&args.file, &error))?;
-    let dir = args.file.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    temp.persist(&args.file).map_err(|failed| io_failure(&args.file, &failed.error))?;
     let synced = async { File::open(dir).await?.sync_all().await };
     synced.await.map_err(|error| io_failure(dir, &error))?;
     line(&format!("saved {} objects at revision {} in {}", summary.objects, summary.revision, args.file.display()));
     Ok(())
 }
 
-/// The file mode that lets only the owner read and write.
-const OWNER_ONLY: u32 = 0o600;
-
-async fn write(context: &Context, path: &Path) -> Result<SnapshotSummary, Failure> {
-    // The snapshot contains secrets. `create_new` also prevents following a symlink at this path.
-    let mut options = File::options();
-    let opened = options.write(true).create_new(true).mode(OWNER_ONLY).open(path).await;
-    let mut file = opened.map_err(|error| io_failure(path, &error))?;
+async fn write(context: &Context, temp: &NamedTempFile) -> Result<SnapshotSummary, Failure> {
+    let failure = |error| io_failure(temp.path(), &error);
+    let mut file = File::from_std(temp.reopen().map_err(failure)?);
     context.client.snapshot(&mut file).await?;
-    file.sync_all().await.map_err(|error| io_failure(path, &error))?;
-    Ok(snapshot_summary(path)?)
-}
-
-fn temp_path(file: &Path) -> PathBuf {
-    let mut name = file.as_os_str().to_owned();
-    name.push(format!(".{}.tmp", std::process::id()));
-    name.into()
+    file.sync_all().await.map_err(failure)?;
+    Ok(snapshot_summary(temp.path())?)
 }
 
 fn io_failure(path: &Path, error: &std::io::Error) -> Failure {

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::Ipv4Net;
 use crate::flags::arg_list::ArgList;
-use crate::flags::cidr::Cidr;
 use crate::flags::fault::FaultFlags;
 use crate::flags::founder::{self, Founder};
 use crate::flags::tls::TlsFlags;
@@ -72,7 +72,7 @@ pub struct ApiserverFlags {
 
     /// Address range of services
     #[arg(long, value_name = "CIDR", default_value = "127.64.0.0/20")]
-    pub service_cidr: Cidr,
+    pub service_cidr: Ipv4Net,
 
     /// Milliseconds after which the Raft leader repeats an unacknowledged heartbeat [default: 100]
     #[arg(long)]

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::Ipv4Net;
 use crate::flags::arg_list::ArgList;
-use crate::flags::cidr::Cidr;
 use crate::flags::containers::ContainerFlags;
 use crate::flags::fault::FaultFlags;
 use crate::flags::node_range::NodeRange;
@@ -33,7 +33,7 @@ pub struct KubeletFlags {
     /// The node uses the first address. With --nodes, this is the range of the first node, and the other nodes use the
     /// ranges that follow it.
     #[arg(long, value_name = "CIDR")]
-    pub pod_cidr: Cidr,
+    pub pod_cidr: Ipv4Net,
 
     /// The Unix socket of the node's runtime
     #[arg(long, value_name = "FILE")]

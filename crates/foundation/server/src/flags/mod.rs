@@ -8,7 +8,6 @@
 
 mod apiserver;
 mod arg_list;
-mod cidr;
 mod client;
 mod containers;
 mod controller_manager;
@@ -29,12 +28,12 @@ mod tls;
 
 pub use apiserver::ApiserverFlags;
 pub use arg_list::{ArgList, long};
-pub use cidr::Cidr;
 pub use client::{ClientAccess, ClientFlags};
 pub use containers::{ContainerFlags, ProcessImages};
 pub use controller_manager::{ControllerManagerFlags, LEASE};
 pub use fault::FaultFlags;
 pub use founder::Founder;
+pub use ipnet::Ipv4Net;
 pub use kubelet::{KubeletFlags, NODE, NODES};
 pub use link_proxy::LinkProxyFlags;
 pub use node_range::NodeRange;

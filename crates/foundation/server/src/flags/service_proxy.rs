@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
+use crate::flags::Ipv4Net;
 use crate::flags::arg_list::ArgList;
-use crate::flags::cidr::Cidr;
 use crate::flags::kubelet::KubeletFlags;
 use crate::flags::timing::TimingProfile;
 use crate::flags::tls::TlsFlags;
@@ -19,7 +19,7 @@ pub struct ServiceProxyFlags {
 
     /// Address range of the node and its pods
     #[arg(long, value_name = "CIDR")]
-    pub pod_cidr: Option<Cidr>,
+    pub pod_cidr: Option<Ipv4Net>,
 
     /// Delay endpoint removal by up to one second, to imitate a slow kube-proxy
     #[arg(long)]

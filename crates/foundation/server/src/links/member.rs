@@ -21,7 +21,6 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::lane::Lanes;
 use super::table::LinkTable;
-use crate::flags::Cidr;
 
 /// The end that stands for all clients, which an apiserver cannot tell apart before the TLS handshake.
 const CLIENT: &str = "client-0";
@@ -123,7 +122,7 @@ impl MemberLinks {
         let end = match peer {
             Peer::Client => CLIENT,
             Peer::Server(address) => {
-                let has_address = |range: &str| range.parse().is_ok_and(|range: Cidr| range.contains(address));
+                let has_address = |range: &str| range.parse().is_ok_and(|range: ipnet::IpNet| range.contains(&address));
                 applied.ranges.iter().find(|(_, range)| has_address(range)).map_or(OUTSIDE, |(end, _)| end)
             }
         };

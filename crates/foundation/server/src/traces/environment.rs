@@ -192,22 +192,10 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
 /// Parses headers in W3C Baggage format: `key=value,key=value`, with percent-encoded values.
 fn headers(text: &str) -> Vec<(String, String)> {
     let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
-    let pairs = pairs.map(|(key, value)| (key.trim().to_owned(), percent_decode(value.trim())));
+    let pairs = pairs.map(|(key, value)| {
+        (key.trim().to_owned(), percent_encoding::percent_decode_str(value.trim()).decode_utf8_lossy().into_owned())
+    });
     pairs.filter(|(key, _)| !key.is_empty()).collect()
-}
-
-/// Decodes percent-encoding. A `%` that is not followed by two hex digits is left as it is.
-fn percent_decode(text: &str) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((first, after)) = rest.split_first() {
-        let digits = after.get(..2).filter(|_| *first == b'%').and_then(|digits| std::str::from_utf8(digits).ok());
-        let byte =
-            digits.filter(|digits| !digits.starts_with('+')).and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(byte.unwrap_or(*first));
-        rest = if byte.is_some() { after.get(2..).unwrap_or_default() } else { after };
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
 }
 
 #[cfg(test)]

@@ -60,7 +60,7 @@ pub fn sample(path: &Path) -> String {
     if !path.is_file() || File::open(path).and_then(|file| file.take(SAMPLE_BYTES).read_to_end(&mut bytes)).is_err() {
         return String::new();
     }
-    encoding::text(bytes.clone()).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned())
+    encoding::text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Returns whether a file is a manifest or generates manifests, in whatever syntax.

@@ -37,5 +37,5 @@ pub fn text(url: &str) -> anyhow::Result<String> {
     let head = String::from_utf8_lossy(&response[..end]);
     let status = head.lines().next().and_then(|line| line.split_once(' ')).map_or("", |(_, status)| status);
     ensure!(status.starts_with('2'), "the server reported {status}");
-    encoding::text(response[end + 4..].to_vec()).map_err(anyhow::Error::msg)
+    encoding::text(&response[end + 4..]).map_err(anyhow::Error::msg)
 }

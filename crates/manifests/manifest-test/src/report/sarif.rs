@@ -113,9 +113,8 @@ fn message(text: &str) -> Value {
 }
 
 fn uri(path: &Path) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte);
-    let encode = |&byte: &u8| if is_plain(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-    path.as_os_str().as_encoded_bytes().iter().map(encode).collect()
+    const ENCODED: &percent_encoding::AsciiSet = &squall_api::url::RESERVED.remove(b'/');
+    percent_encoding::percent_encode(path.as_os_str().as_encoded_bytes(), ENCODED).to_string()
 }
 
 #[cfg(test)]

@@ -1,10 +1,10 @@
 //! Translates gRPC requests to REST paths, and REST responses to gRPC messages.
 
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, PercentEncode, utf8_percent_encode};
 use prost::Message;
 use prost_types::Any;
 use serde_json::Value;
 use squall_api::decode::{self, FieldValidation};
+use squall_api::url::percent_encode;
 use squall_api::{Error, Kind};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::watch_reply::Type;
@@ -12,7 +12,6 @@ use tonic::Status;
 
 use crate::transport::from_status;
 
-const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 /// The limit for a path with its query. The `http` crate rejects a whole URL above 64 KiB.
 const MAX_PATH_BYTES: usize = 48 << 10;
 /// The limit for an error message, which must fit into the headers of a gRPC response.
@@ -36,26 +35,22 @@ pub fn path(resource: &proto::Resource, query: &[(&str, &str)]) -> Result<String
             "invalid name {part:?}: it may not be '.' or '..', or contain '/' or '%'"
         )));
     }
-    let version = escaped(version);
+    let version = percent_encode(version);
     let mut path =
-        if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{}/{version}", escaped(group)) };
+        if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{}/{version}", percent_encode(group)) };
     if !namespace.is_empty() {
-        path.push_str(&format!("/namespaces/{}", escaped(namespace)));
+        path.push_str(&format!("/namespaces/{}", percent_encode(namespace)));
     }
     for part in [plural, name, subresource].into_iter().filter(|part| !part.is_empty()) {
-        path.push_str(&format!("/{}", escaped(part)));
+        path.push_str(&format!("/{}", percent_encode(part)));
     }
     let query: Vec<String> = query
         .iter()
         .filter(|(_, value)| !value.is_empty())
-        .map(|(name, value)| format!("{name}={}", escaped(value)))
+        .map(|(name, value)| format!("{name}={}", percent_encode(value)))
         .collect();
     let path = if query.is_empty() { path } else { format!("{path}?{}", query.join("&")) };
     if path.len() > MAX_PATH_BYTES { Err(Error::url_too_long(MAX_PATH_BYTES)) } else { Ok(path) }
-}
-
-fn escaped(text: &str) -> PercentEncode<'_> {
-    utf8_percent_encode(text, RESERVED)
 }
 
 /// Decodes an object. Ignores unknown fields, because a newer cluster may send them.

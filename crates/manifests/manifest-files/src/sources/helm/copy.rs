@@ -37,7 +37,7 @@ impl ChartCopy {
         }
         let path = directory.join(if contents.files.contains_key(Path::new("")) { "chart.tgz" } else { "chart" });
         contents.write(&path).context("copying the chart")?;
-        let text = contents.files.get(Path::new(CHART_FILE)).and_then(|bytes| encoding::text(bytes.clone()).ok());
+        let text = contents.files.get(Path::new(CHART_FILE)).and_then(|bytes| encoding::text(bytes).ok());
         let is_library = text.and_then(|text| manifest::parse(&text).ok()).is_some_and(|it| it["type"] == "library");
         Ok(Self { path, unpacked: contents.unpacked(), is_library })
     }

@@ -68,7 +68,7 @@ pub async fn target(
 fn with_next_versions(contents: &Contents) -> anyhow::Result<Contents> {
     let mut contents = contents.clone();
     for (path, bytes) in contents.files.iter_mut().filter(|(path, _)| is_definition(path)) {
-        let parsed = encoding::text(bytes.clone()).ok().and_then(|text| manifest::parse(&text).ok());
+        let parsed = encoding::text(bytes).ok().and_then(|text| manifest::parse(&text).ok());
         let mut definition = parsed.ok_or_else(|| anyhow!("{} cannot be read", path.display()))?;
         for field in ["version", "appVersion"] {
             if let Some(version) = definition.get_mut(field).filter(|version| !version.is_null()) {
