@@ -26,21 +26,24 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
     let mut cluster = find_or_create(&args, selected)?;
     // People delete logs to free space. If this fails, so does the lock.
     drop(std::fs::create_dir(cluster.dir().join("logs")));
-    let mut ledger = Ledger::lock(&cluster).await?;
-    // The faults of a cluster that has stopped are over.
-    ledger.update(&cluster).await;
-    let faults = ledger.open_entries();
-    let started = cluster.start_all()?;
-    ledger.update(&cluster).await;
-    ledger.check_saved().unwrap_or_else(warn);
-    drop(ledger);
+    let (mut started, faults) = start_members(&mut cluster).await?;
     if !args.detach {
         cluster.enter_foreground()?;
     }
     let ready = async {
         // A member in transit may never become ready. If its removal fails, the apiservers may still be starting.
         let removal = finish_interrupted_change(&mut cluster).await;
-        let failed = readiness::wait(&mut cluster).await?;
+        let mut failed = readiness::wait(&mut cluster).await;
+        // A member that was already exiting, as after a full disk, has not had its start yet.
+        while cluster.failures().iter().any(|failed| !started.contains(&failed.member)) {
+            let (more, _) = start_members(&mut cluster).await?;
+            if more.is_empty() {
+                break;
+            }
+            started.extend(more);
+            failed = readiness::wait(&mut cluster).await;
+        }
+        let failed = failed?;
         if removal.is_err() {
             finish_interrupted_change(&mut cluster)
                 .await
@@ -110,6 +113,18 @@ pub async fn up(args: UpArgs, selected: &LocalCluster) -> Result<(), Failure> {
         Ok(()) => super::stop(&mut cluster).await?,
     }
     Ok(())
+}
+
+/// Starts the members that are not running. Returns them, and the faults that were open before.
+async fn start_members(cluster: &mut Cluster) -> anyhow::Result<(Vec<MemberName>, Vec<Entry>)> {
+    let mut ledger = Ledger::lock(cluster).await?;
+    // The faults of a cluster that has stopped are over.
+    ledger.update(cluster).await;
+    let faults = ledger.open_entries();
+    let started = cluster.start_all()?;
+    ledger.update(cluster).await;
+    ledger.check_saved().unwrap_or_else(warn);
+    Ok((started, faults))
 }
 
 /// Stops the members that this command has started, and lists them again under the faults that had stopped them.
