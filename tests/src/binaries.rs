@@ -1,8 +1,9 @@
 //! Provides the binaries under test. Cargo builds only those of a test's own package, so without this module a test would
 //! run whichever old binaries it found.
 
-use std::io::{ErrorKind, Write, stderr};
-use std::os::unix::fs::symlink;
+use std::fs;
+use std::io::{Write, stderr};
+use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
@@ -54,12 +55,17 @@ fn build() -> anyhow::Result<PathBuf> {
 /// Returns a directory in which `ctl` stands for every binary, so that nothing else has to be built.
 fn link_every_name_to(ctl: &Path) -> anyhow::Result<PathBuf> {
     let links = ctl.with_file_name("links");
-    std::fs::create_dir_all(&links)?;
-    for name in ["apiserver", "controller-manager", "ctl", "kubelet-sim", "squall"] {
-        match symlink("../ctl", links.join(name)) {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-            created => created.with_context(|| format!("creating links in {}", links.display()))?,
+    let inode = |path: &Path| path.metadata().map(|file| file.ino()).ok();
+    // Through a symbolic link, `ctl` would hand some commands to an outdated `squall` in its real directory.
+    if inode(&links.join("ctl")) != inode(ctl) {
+        if links.exists() {
+            fs::remove_dir_all(&links)?;
         }
+        fs::create_dir(&links)?;
+        for name in ["apiserver", "controller-manager", "kubelet-sim", "squall"] {
+            symlink("ctl", links.join(name))?;
+        }
+        fs::hard_link(ctl, links.join("ctl")).with_context(|| format!("creating a link in {}", links.display()))?;
     }
     Programs::are_in(&links);
     Ok(links)

@@ -29,6 +29,7 @@ pub mod topology;
 
 use std::process::ExitCode;
 
+use clap::error::ErrorKind;
 use squall_cluster::Created;
 use tokio::runtime::Builder;
 
@@ -54,9 +55,11 @@ pub fn main(extension: Option<&'static Extension>) -> ExitCode {
         output::line_error(&format!("warning: raising the limit on open files: {error:#}; raise it with ulimit -n"));
     }
     let cli = Cli::from_args_with(std::env::args_os().collect(), extension);
-    // The help and the hints of `squall` cover all commands.
+    let is_help = |error: &clap::Error| {
+        matches!(error.kind(), ErrorKind::DisplayHelp | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
+    };
     if extension.is_none()
-        && cli.as_ref().map_or(true, |cli| uses_extension(&cli.command))
+        && cli.as_ref().map_or_else(is_help, uses_extension)
         && let Err(error) = full_binary::hand_over()
     {
         return exit_code(Err(error.into())).into();
@@ -88,13 +91,14 @@ pub fn main(extension: Option<&'static Extension>) -> ExitCode {
     exit_code(result).into()
 }
 
-/// Returns whether a command uses the [`Extension`] on any cluster.
-fn uses_extension(command: &Command) -> bool {
+/// Returns whether a command is known to use the [`Extension`] before it has read anything.
+fn uses_extension(Cli { command, global }: &Cli) -> bool {
     match command {
         Command::Bench(_) | Command::Envtest(_) | Command::Explore(_) | Command::Test(_) => true,
         Command::Completion { .. } | Command::ManPages { .. } | Command::Read(ReadCommand::Why(_)) => true,
         Command::Chaos(ChaosCommand::Sweep(args)) => !args.filename.is_empty(),
-        _ => false,
+        // The kubeconfig may name another cluster, and a pipe can be read only once.
+        _ => kubeconfig::files(global).is_ok_and(|files| files.iter().any(|file| file.exists() && !file.is_file())),
     }
 }
 

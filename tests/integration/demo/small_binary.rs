@@ -70,11 +70,17 @@ async fn hands_only_what_it_lacks_to_the_squall_beside_it() -> anyhow::Result<()
     fs::set_permissions(&squall, fs::Permissions::from_mode(0o755))?;
     let scenario = "{name: a, title: b, arms: [{name: c, steps: [{application: a.yaml}]}]}";
     fs::write(scratch.path().join("a.yaml"), scenario)?;
-    let others = ["why deployment/web", "chaos run a.yaml --backend simulation", "chaos sweep -f a.yaml -- apply -f b"];
+    let others = [
+        "get pods --kubeconfig /dev/stdin",
+        "why deployment/web",
+        "chaos run a.yaml --backend simulation",
+        "chaos sweep -f a.yaml -- apply -f b",
+    ];
     for command in FULL_COMMANDS.map(|(command, _)| command).into_iter().chain(others) {
         let output = ctl.run(command).await?;
         ensure!(output.code == 7 && output.stdout == format!("squall {command}\n"), "{command}: {output:?}");
     }
     ctl.succeed("version --client").await?;
+    ensure!(ctl.run("get --no-such-flag").await?.code == 2);
     Ok(())
 }

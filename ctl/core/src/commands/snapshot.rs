@@ -32,7 +32,12 @@ async fn save(context: &Context, args: &SaveArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     // The snapshot contains secrets, and only its owner can read a temporary file.
     let dir = &args.file.with_file_name(".");
-    let temp = NamedTempFile::new_in(dir).map_err(|error| io_failure(&args.file, &error))?;
+    let name = args.file.file_name().unwrap_or_default();
+    let temp = tempfile::Builder::new()
+        .prefix(name)
+        .suffix(".tmp")
+        .tempfile_in(dir)
+        .map_err(|error| io_failure(&args.file, &error))?;
     let summary = tokio::select! {
         saved = write(context, &temp) => saved?,
         signal = interruption.wait() => return Err(Failure::error(format!("interrupted by {signal}"))),
