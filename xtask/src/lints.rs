@@ -17,7 +17,7 @@ pub fn all() -> Vec<Step> {
         python(),
         scripts_of_the_web_ui(),
         go(),
-        clippy("--workspace --test *"),
+        clippy("--workspace"),
     ]
 }
 
@@ -32,8 +32,13 @@ pub fn formatting() -> Step {
 }
 
 pub fn clippy(selection: &str) -> Step {
-    let line = format!("cargo clippy --locked --keep-going --all-targets {selection} -- --deny warnings");
-    Step::new("Clippy", [line])
+    // `--all-targets` leaves out the suites with `test = false`.
+    let has_suites = selection == "--workspace" || selection.contains("squall-tests");
+    let targets = ["--all-targets"].into_iter().chain(has_suites.then_some("--test *"));
+    Step::new(
+        "Clippy",
+        targets.map(|it| format!("cargo clippy --locked --keep-going {selection} {it} -- --deny warnings")),
+    )
 }
 
 fn python() -> Step {

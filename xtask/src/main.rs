@@ -25,7 +25,7 @@ const USAGE: &str = r#"usage: ./check [COMMAND | DIRECTORY...]
   quick           "cargo test", and on an optimized build the rule cases and all simulated scenarios
   (nothing)       also the linters and all other suites; installs Helm and kubectl into target/
   lint            only the linters
-  remaining       the suites that .ci/run runs after "cargo test" and "lint", and the comparison with kubectl
+  remaining       the suites that .ci/run runs beside "lint", and the comparison with kubectl
   full            everything, with the packages, the other comparisons, rustdoc, the ignored tests, and longer
                   simulations and fuzzing
   build           only compiles what "remaining" runs

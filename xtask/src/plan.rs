@@ -12,10 +12,16 @@ pub struct Plan {
 #[derive(Debug, Default)]
 pub struct Stage {
     pub foreground: Vec<Step>,
-    /// These use the CPUs that the foreground leaves idle, so they must not depend on real time.
-    pub background: Vec<Vec<Step>>,
+    pub background: Vec<(Priority, Vec<Step>)>,
     /// Whether a failure ends the run, as that of a build does. Otherwise the later results are still worth reading.
     pub is_essential: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Priority {
+    Normal,
+    /// Only the CPUs that other work leaves idle. Such steps must not depend on real time.
+    Low,
 }
 
 /// Commands that run in order until one fails.

@@ -6,7 +6,7 @@ use std::process::{self, Stdio};
 use std::time::{Instant, SystemTime};
 use std::{env, fs, thread};
 
-use crate::plan::{Plan, Stage, Step};
+use crate::plan::{Plan, Priority, Stage, Step};
 use crate::report::{Report, StepResult, Tally};
 
 const SECONDS_PER_DAY: u64 = 86_400;
@@ -24,12 +24,6 @@ struct Runner {
     day: String,
     /// Whether a missing tool is a failure.
     forbids_skips: bool,
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Priority {
-    Normal,
-    Low,
 }
 
 /// Runs the stages in the root of the repository.
@@ -77,10 +71,10 @@ impl Runner {
             steps.iter().map(|step| self.step(step, priority, output)).collect()
         };
         thread::scope(|scope| {
-            let background = Vec::from_iter(stage.background.iter().map(|steps| {
+            let background = Vec::from_iter(stage.background.iter().map(|(priority, steps)| {
                 scope.spawn(move || {
                     let mut output = Vec::new();
-                    (run(steps, Priority::Low, &mut output), output)
+                    (run(steps, *priority, &mut output), output)
                 })
             }));
             let mut results = run(&stage.foreground, Priority::Normal, &mut io::stdout())?;
@@ -218,7 +212,10 @@ mod tests {
 
     #[test]
     fn failure_in_the_background_counts_and_only_an_essential_one_ends_the_run() {
-        let behind = Stage { background: vec![vec![Step::new("behind", ["false", "true"])]], ..Stage::default() };
+        let behind = Stage {
+            background: vec![(Priority::Low, vec![Step::new("behind", ["false", "true"])])],
+            ..Stage::default()
+        };
         let stages =
             vec![behind, Stage::essential(Step::new("build", ["false"])), Stage::of([Step::new("late", ["true"])])];
         let text = report(&runner("failure"), stages);

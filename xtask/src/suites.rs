@@ -1,6 +1,6 @@
 //! The suites that `cargo test` leaves out, and how each runs on the optimized build.
 
-use crate::plan::{Stage, Step};
+use crate::plan::{Priority, Stage, Step};
 
 /// Tests that are selected by one name.
 #[derive(Debug, PartialEq, Eq)]
@@ -93,7 +93,7 @@ pub fn run(suites: &[&Suite], Budget(seconds): Budget) -> Stage {
             simulated.push(Step::new("fuzzing", [fuzz]));
         }
     }
-    Stage { foreground: real, background: vec![simulated], is_essential: false }
+    Stage { foreground: real, background: vec![(Priority::Low, simulated)], is_essential: false }
 }
 
 impl Suite {
@@ -145,6 +145,6 @@ mod tests {
     fn mixed_suite_runs_each_test_once() {
         let stage = run(&[named("lab").unwrap()], Budget(60));
         assert!(stage.foreground[0].commands[0].line.ends_with("--test lab -- --skip simulated"));
-        assert!(stage.background[0][0].commands[0].line.ends_with("--test lab -- simulated"));
+        assert!(stage.background[0].1[0].commands[0].line.ends_with("--test lab -- simulated"));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::plan::{Plan, Stage, Step};
+use crate::plan::{Plan, Priority, Stage, Step};
 use crate::suites::{self, Budget, CARGO_TEST, Suite};
 use crate::{comparisons, lints};
 
@@ -136,7 +136,8 @@ fn nightly(suites: &[&Suite]) -> Stage {
     stage.foreground.push(comparisons::kubectl());
     stage.foreground.extend(comparisons::real());
     stage.foreground.push(Step::new("ignored tests", [ignored]));
-    stage.background.extend([comparisons::simulated(), vec![Step::new("a lesson at a slow pace", [slowest])]]);
+    stage.background.push((Priority::Low, comparisons::simulated()));
+    stage.background.push((Priority::Normal, vec![Step::new("a lesson at a slow pace", [slowest])]));
     stage
 }
 
@@ -173,7 +174,9 @@ mod tests {
     /// Returns the command lines of a tier.
     fn lines(line: &str) -> String {
         let stages = parse(line).unwrap().plan().stages;
-        let steps = stages.iter().flat_map(|stage| stage.foreground.iter().chain(stage.background.iter().flatten()));
+        let steps = stages
+            .iter()
+            .flat_map(|stage| stage.foreground.iter().chain(stage.background.iter().flat_map(|(_, steps)| steps)));
         steps.flat_map(|step| &step.commands).map(|command| format!("{}\n", command.line)).collect()
     }
 
@@ -199,7 +202,8 @@ mod tests {
             ("remaining", "--test rollouts --", true),
             ("remaining", "--test manifests", false),
             ("", "--test manifests -- simulated", true),
-            ("", "cargo clippy", true),
+            ("", "--workspace --all-targets", true),
+            ("lint", "--workspace --test *", true),
             ("full", "SQUALL_SHARE=3600", true),
             ("build", "SQUALL_BUILT", false),
             ("suites lab", "--test rollouts", false),
