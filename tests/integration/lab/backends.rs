@@ -47,7 +47,8 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 fn findings(record: &Value) -> Findings {
     let violations = items(&record["verdict"]["referee"]["violations"]);
     let mut found = Findings {
-        outcome: outcome(record).to_owned(),
+        // A degraded run differs from a pass only by failed requests, whose causes are compared instead.
+        outcome: outcome(record).replace("degraded", "pass"),
         violated_invariants: violations.map(|violation| violation["invariant"].to_string()).collect(),
         unmet_expectations: BTreeSet::new(),
         request_causes: BTreeMap::new(),

@@ -17,7 +17,7 @@ async fn fault_command_injects_lists_and_heals_faults() {
     assert!(rejected.code == 1 && rejected.stderr.contains("Unable to connect"), "{rejected:?}");
     // The admin's kubeconfig does not go through the link proxy, so the cut does not affect it.
     ctl.succeed("get ns").await.unwrap();
-    for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {
+    for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "slow-disk apiserver-0 --sync 5ms"] {
         let done = ctl.run(&format!("fault {command}")).await.unwrap();
         assert_eq!(done.code, 0, "{command}: {done:?}");
     }
