@@ -218,7 +218,11 @@ mod tests {
             let dir = tempfile::tempdir().unwrap();
             fastrand::seed(1);
             let subject = Subject { user: "admin", group: "admins", addresses: &[], server_name: None };
-            let (_, key) = Authority::create(dir.path()).unwrap().issue(&subject).unwrap();
+            let authority = Authority::create(dir.path()).unwrap();
+            // The names of the authority's temporary files have advanced the generator.
+            fastrand::seed(1);
+            let (_, key) = authority.issue(&subject).unwrap();
+            assert_eq!(fastrand::u64(..), fastrand::Rng::with_seed(1).u64(..), "fastrand was used");
             (std::fs::read(dir.path().join(KEY)).unwrap(), key)
         });
         assert_ne!(keys[0].0, keys[1].0);

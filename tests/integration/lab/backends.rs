@@ -33,7 +33,11 @@ impl Findings {
             [Some(cause), None] | [None, Some(cause)] => cause == "fault",
             [own, other] => own == other,
         };
-        self.outcome == other.outcome
+        // Those requests degrade a run. One that is degraded without any is a difference.
+        let only_lost_requests = |one: &Self, other: &Self| {
+            one.outcome == "degraded" && !one.request_causes.is_empty() && other.outcome == "pass"
+        };
+        (self.outcome == other.outcome || only_lost_requests(self, other) || only_lost_requests(other, self))
             && self.violated_invariants == other.violated_invariants
             && self.unmet_expectations == other.unmet_expectations
             && self.request_causes.keys().chain(other.request_causes.keys()).all(has_same_cause)
@@ -47,8 +51,7 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 fn findings(record: &Value) -> Findings {
     let violations = items(&record["verdict"]["referee"]["violations"]);
     let mut found = Findings {
-        // A degraded run differs from a pass only by failed requests, whose causes are compared instead.
-        outcome: outcome(record).replace("degraded", "pass"),
+        outcome: outcome(record).to_owned(),
         violated_invariants: violations.map(|violation| violation["invariant"].to_string()).collect(),
         unmet_expectations: BTreeSet::new(),
         request_causes: BTreeMap::new(),
