@@ -173,8 +173,8 @@ where
     let journal = (setup.journal_bytes > 0).then(start_journal).transpose().context("starting the journal")?;
     tracing::info!(name = setup.name, "serving");
     let ServerSetup { service_range, clock, ca, tokens, .. } = setup;
-    // A simulation runs no extension apiserver, and its objects must not depend on a key that is not seeded.
-    let front_proxy = tokens.as_ref().filter(|_| !is_simulated()).map(FrontProxy::derive).transpose();
+    // The objects of a simulation that must repeat exactly cannot depend on a key that is not seeded.
+    let front_proxy = tokens.as_ref().filter(|_| !squall_platform::is_seeded()).map(FrontProxy::derive).transpose();
     let registry = Registry::new(member.clone(), network, service_range, clock, ca)
         .with_journal(journal)
         .with_converter(conversion::converter)

@@ -66,7 +66,7 @@ impl Recorder {
 
     /// Queues an event; drops it if the queue is full.
     pub fn record(&self, record: EventRecord) {
-        if record.event_type == EventType::Normal && squall_server::lean::is_enabled() {
+        if record.event_type == EventType::Normal && squall_server::lean::omits_objects() {
             return;
         }
         if let Err(error) = self.queue.try_send((record, self.host.clone(), squall_platform::time::now())) {

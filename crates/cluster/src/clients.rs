@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use rustix::process::Signal;
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_platform::sim::Process;
+use squall_platform::sim::{Bridge, Process};
 
 use crate::backend::{ClientHandle, ClientSpec};
 use crate::cluster::Cluster;
@@ -26,9 +26,12 @@ pub const RUN_KUBECONFIG: &str = "SQUALL_RUN_KUBECONFIG";
 
 /// A running or exited client command. Dropping this kills the command.
 pub struct ClientProcess {
-    handle: ClientHandle,
+    pub(crate) handle: ClientHandle,
     /// The file that receives the command's output.
-    output: PathBuf,
+    pub(crate) output: PathBuf,
+    pub(crate) is_confined: bool,
+    /// The way of a confined program into a simulation.
+    pub(crate) bridge: Option<Bridge>,
 }
 
 /// How to start a command.
@@ -153,7 +156,7 @@ impl Cluster {
             dir: &command.folder,
             log: open_log(&output)?,
         })?;
-        Ok(ClientProcess { handle, output })
+        Ok(ClientProcess { handle, output, is_confined: false, bridge: None })
     }
 
     /// Returns the path of an admin kubeconfig. If the cluster has links, the kubeconfig connects through the client
@@ -204,7 +207,7 @@ impl ClientProcess {
     pub fn process_group(&self) -> Option<i32> {
         match &self.handle {
             ClientHandle::System { id, .. } => Some(id.pid()),
-            ClientHandle::Simulated(_) => None,
+            ClientHandle::Simulated(_) | ClientHandle::Reaped(_) => None,
         }
     }
 
@@ -216,6 +219,24 @@ impl ClientProcess {
     /// Asks the process group to terminate with SIGTERM.
     pub fn terminate(&self) -> anyhow::Result<()> {
         self.signal(Signal::TERM, Process::terminate)
+    }
+
+    /// Cancels a confined program as GitHub Actions would. Any other command is [terminated](Self::terminate).
+    pub fn cancel(&self) -> anyhow::Result<()> {
+        self.signal(if self.is_confined { Signal::INT } else { Signal::TERM }, Process::terminate)
+    }
+
+    /// Returns whether this is a [confined program](Cluster::start_confined).
+    #[must_use]
+    pub const fn is_confined(&self) -> bool {
+        self.is_confined
+    }
+
+    /// Kills the command unless it has exited, and keeps only its exit code and its output. A simulation can be copied,
+    /// and its clock can jump, only once its real programs have been reaped.
+    pub fn reap(&mut self) {
+        self.handle = ClientHandle::Reaped(self.ended().ok().flatten().unwrap_or(-1));
+        self.bridge = None;
     }
 
     /// Pauses the process group with SIGSTOP.

@@ -120,7 +120,7 @@ fn controller_manager(dir: &ClusterDir, member: MemberName) -> ControllerManager
     if dir.options().suite.is_some() {
         controllers.extend(["-ingress-controller", "-argo-rollouts-controller"].map(str::to_owned));
     }
-    controllers.extend(squall_server::lean::is_enabled().then(|| "-endpoints-controller".to_owned()));
+    controllers.extend(squall_server::lean::omits_objects().then(|| "-endpoints-controller".to_owned()));
     ControllerManagerFlags {
         name: member.to_string(),
         apiserver: dir.apiserver_urls(),

@@ -43,6 +43,7 @@ mod clients;
 mod cluster;
 mod cluster_dir;
 mod command;
+mod confined;
 mod creation;
 mod description;
 mod discovery;

@@ -7,7 +7,7 @@ use rcgen::{
     BasicConstraints, CertificateParams, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair, KeyUsagePurpose,
     SanType, date_time_ymd,
 };
-use squall_platform::is_simulated;
+use squall_platform::{is_seeded, is_simulated};
 use time::{Duration, OffsetDateTime};
 
 use crate::files::write_private;
@@ -54,7 +54,7 @@ impl Authority {
         let key = generate_key()?;
         let certificate = params.self_signed(&key)?.pem();
         write_private(&dir.join(CERTIFICATE), certificate.as_bytes())?;
-        let warning = if is_simulated() { SEEDED_KEY_WARNING } else { "" };
+        let warning = if is_seeded() { SEEDED_KEY_WARNING } else { "" };
         write_private(&dir.join(KEY), format!("{warning}{}", key.serialize_pem()).as_bytes())?;
         Ok(Self { issuer: Issuer::new(params, key), certificate })
     }
@@ -73,7 +73,7 @@ impl Authority {
         let text = read(KEY)?;
         let seeded = text.strip_prefix(SEEDED_KEY_WARNING);
         ensure!(
-            seeded.is_none() || is_simulated(),
+            seeded.is_none() || is_seeded(),
             "{} belongs to a simulation and is not secret; choose another directory",
             dir.join(KEY).display()
         );
@@ -137,10 +137,11 @@ pub fn ensure_service_account_key(dir: &Path) -> anyhow::Result<()> {
     if path.exists() { Ok(()) } else { write_private(&path, KeyPair::generate()?.serialize_pem().as_bytes()) }
 }
 
-/// Generates the key of a certificate. In a simulation, it is an Ed25519 key that follows from the seed. Its signatures
-/// are deterministic and of fixed length, so the CA certificate and the sizes of handshakes are the same in every run.
+/// Generates the key of a certificate. In a simulation without real programs, it is an Ed25519 key that follows from the
+/// seed. Its signatures are deterministic and of fixed length, so the CA certificate and the sizes of handshakes are the
+/// same in every run.
 fn generate_key() -> anyhow::Result<KeyPair> {
-    if !is_simulated() {
+    if !is_seeded() {
         return Ok(KeyPair::generate()?);
     }
     let mut secret = [0; 32];
@@ -239,5 +240,17 @@ mod tests {
         assert_eq!(certificate(1), certificate(1));
         assert_ne!(certificate(1), certificate(2));
         assert_eq!(certificate(1).len(), certificate(2).len());
+    }
+
+    #[test]
+    fn keys_for_real_programs_do_not_follow_from_the_seed() {
+        let keys = [(); 2].map(|()| {
+            let generate = async {
+                squall_platform::sim::allow_bridges(std::time::Duration::ZERO);
+                generate_key().unwrap().serialize_der()
+            };
+            squall_platform::sim::run(1, |_| None, generate).unwrap()
+        });
+        assert_ne!(keys[0], keys[1]);
     }
 }

@@ -3,14 +3,16 @@
 use std::ffi::OsString;
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::process::Child;
+use std::process::{Child, Command};
 use std::time::Duration;
 
-use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, waitid};
+use anyhow::Context;
+use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, WaitIdStatus, waitid};
 use squall_platform::sim::{self, Exit, State};
-use squall_watchdog::Watchdog;
+use squall_watchdog::{Guarded, Watchdog};
 
 use crate::process::{ProcessId, ProcessState};
+use crate::programs::empty_stdin;
 
 /// How often to check whether a real process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
@@ -43,12 +45,28 @@ pub enum ClientHandle {
         watchdog: Option<Watchdog>,
     },
     Simulated(sim::Process),
+    /// The exit code of a process of which nothing is left.
+    Reaped(i32),
 }
 
 impl ClientHandle {
+    /// Starts a real process, which writes both of its outputs to `log`.
+    pub fn spawn(mut command: Command, guarded: Guarded, log: File) -> anyhow::Result<Self> {
+        let mut watchdog = Watchdog::start(guarded).context("starting a watchdog")?;
+        watchdog.prepare(command.stdin(empty_stdin()?).stdout(log.try_clone()?).stderr(log));
+        let child = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
+        watchdog.watch(child.id());
+        Ok(Self::System { id: ProcessId::of(child.id())?, child, watchdog: Some(watchdog) })
+    }
+
     pub fn state(&self) -> ProcessState {
         match self {
-            Self::System { id, .. } => id.state(),
+            Self::System { child, .. } => match status_of(child, WaitIdOptions::EXITED | WaitIdOptions::STOPPED) {
+                Ok(None) => ProcessState::Running,
+                Ok(Some(status)) if status.stopped() => ProcessState::Paused,
+                Ok(Some(_)) | Err(_) => ProcessState::Stopped,
+            },
+            Self::Reaped(_) => ProcessState::Stopped,
             Self::Simulated(process) => ProcessState::of_simulated(process),
         }
     }
@@ -58,6 +76,7 @@ impl ClientHandle {
         match self {
             Self::System { id, .. } => id.signal_group(signal)?,
             Self::Simulated(process) => simulated(process),
+            Self::Reaped(_) => {}
         }
         Ok(())
     }
@@ -66,6 +85,7 @@ impl ClientHandle {
     pub fn exit_code(&mut self) -> anyhow::Result<Option<i32>> {
         Ok(match self {
             Self::System { child, .. } => exit_code_of(child)?,
+            Self::Reaped(code) => Some(*code),
             Self::Simulated(process) => match process.state() {
                 State::Running | State::Paused => None,
                 State::Exited(Exit::Code(code)) => Some(code.into()),
@@ -83,6 +103,7 @@ impl ClientHandle {
                 }
             }
             Self::Simulated(process) => process.exited().await,
+            Self::Reaped(_) => {}
         }
     }
 }
@@ -100,6 +121,10 @@ impl Drop for ClientHandle {
 
 /// Like [`ClientHandle::exit_code`], for a real process, which is not reaped.
 fn exit_code_of(child: &Child) -> std::io::Result<Option<i32>> {
-    let options = WaitIdOptions::EXITED | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT;
-    Ok(waitid(WaitId::Pid(Pid::from_child(child)), options)?.map(|status| status.exit_status().unwrap_or(-1)))
+    Ok(status_of(child, WaitIdOptions::EXITED)?.map(|status| status.exit_status().unwrap_or(-1)))
+}
+
+/// Returns the status of a child if it is in one of these states, without waiting or reaping it.
+fn status_of(child: &Child, states: WaitIdOptions) -> rustix::io::Result<Option<WaitIdStatus>> {
+    waitid(WaitId::Pid(Pid::from_child(child)), states | WaitIdOptions::NOHANG | WaitIdOptions::NOWAIT)
 }

@@ -11,16 +11,15 @@ use anyhow::{Context, ensure};
 use jiff::Timestamp;
 use rustix::process::Signal;
 use squall_server::flags::RuntimeFlags;
-use squall_watchdog::{Guarded, Watchdog};
+use squall_watchdog::Guarded;
 
 use super::{Backend, ClientHandle, ClientSpec};
 use crate::cluster_dir::{ClusterDir, runtime_socket};
 use crate::launcher::Launcher;
 use crate::member::{LINKS, MemberName, Role};
 use crate::multi_node;
-use crate::process::{Lifetime, ProcessId, ProcessState};
+use crate::process::{Lifetime, ProcessState};
 use crate::program_environment;
-use crate::programs::empty_stdin;
 use crate::reservation::{Registry, Reservation, check_not_held_by_others};
 use crate::signals::Signals;
 use crate::usage::Usage;
@@ -157,19 +156,8 @@ impl Backend for Processes {
             None => (self.launcher.programs.command("ctl")?, Guarded::Tool),
         };
         std::fs::create_dir_all(&spec.temp_dir).with_context(|| format!("creating {}", spec.temp_dir.display()))?;
-        let mut watchdog = Watchdog::start(guarded).context("starting a watchdog")?;
-        watchdog.prepare(program.env("TMPDIR", spec.temp_dir).envs(spec.env));
-        let child = program
-            .args(spec.args)
-            .current_dir(spec.dir)
-            .stdin(empty_stdin()?)
-            .stdout(spec.log.try_clone()?)
-            .stderr(spec.log)
-            .spawn()
-            .with_context(|| format!("starting {:?}", program.get_program()))?;
-        watchdog.watch(child.id());
-        let id = ProcessId::of(child.id())?;
-        Ok(ClientHandle::System { child, id, watchdog: Some(watchdog) })
+        program.env("TMPDIR", spec.temp_dir).envs(spec.env).args(spec.args).current_dir(spec.dir);
+        ClientHandle::spawn(program, guarded, spec.log)
     }
 
     fn must_stop_members(&self) -> bool {

@@ -8,6 +8,7 @@ use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::{Mode, OFlags, SeekFrom};
+use rustix::io::FdFlags;
 
 /// The directory that lists the open descriptors of this process.
 const DESCRIPTORS: &str = if cfg!(target_os = "linux") { "/proc/self/fd" } else { "/dev/fd" };
@@ -102,6 +103,8 @@ impl Snapshot {
             rustix::fs::seek(&file, SeekFrom::Start(*offset))?;
             // SAFETY: the descriptor still refers to the original of this file.
             unsafe { crate::redirect(file, *descriptor) }?;
+            // SAFETY: as above. The replacement has cleared the flag that keeps the file from child processes.
+            rustix::io::fcntl_setfd(unsafe { BorrowedFd::borrow_raw(*descriptor) }, FdFlags::CLOEXEC)?;
         }
         Ok(())
     }
@@ -154,5 +157,6 @@ mod tests {
         let texts = |root: &Path| ["logs/a", "link", "kept"].map(|name| fs::read_to_string(root.join(name)).unwrap());
         assert_eq!(texts(old.path()), ["one ", "abcd", "old"]);
         assert_eq!(texts(new.path()), ["one two", "aXcd", "new"]);
+        assert_eq!(rustix::io::fcntl_getfd(&appended), Ok(FdFlags::CLOEXEC));
     }
 }

@@ -16,4 +16,4 @@ pub mod sim;
 pub mod task;
 pub mod time;
 
-pub use sim::is_simulated;
+pub use sim::{is_seeded, is_simulated};

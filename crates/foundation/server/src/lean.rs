@@ -12,14 +12,14 @@ pub fn enable() {
     IS_ENABLED.set(squall_platform::is_simulated());
 }
 
-/// Returns whether this thread runs a lean simulation.
+/// Returns whether Endpoints and Events of the type `Normal` are left out. A real program may read them.
 #[must_use]
-pub fn is_enabled() -> bool {
-    IS_ENABLED.get()
+pub fn omits_objects() -> bool {
+    IS_ENABLED.get() && !squall_platform::sim::is_bridged()
 }
 
 /// Returns whether this thread runs a lean simulation in which no fault affects the network. It leaves out more.
 #[must_use]
 pub fn is_without_network_faults() -> bool {
-    is_enabled() && crate::direct::is_allowed()
+    IS_ENABLED.get() && crate::direct::is_allowed()
 }

@@ -9,7 +9,7 @@
 
 use std::convert::Infallible;
 use std::io::{self, Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{ExitCode, Stdio};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
@@ -23,8 +23,10 @@ use tokio::io::AsyncWriteExt;
 use tokio_util::sync::CancellationToken;
 
 use crate::runner::driver::Driver;
-use crate::runner::protocol::{Continuation, Ending, Report, Request, frame};
-use crate::runner::{Backend, CLUSTER_DIRECTORY, Observer, Record, RunOptions, StartedRun, View};
+use crate::runner::protocol::{BRIDGED_ARGUMENT, Continuation, Ending, Report, Request, frame};
+use crate::runner::{
+    Backend, CLUSTER_DIRECTORY, Observer, Record, RunOptions, StartedRun, View, WORKSPACES, copy_except,
+};
 use crate::scenario::Scenario;
 use crate::wire::decode;
 
@@ -38,6 +40,10 @@ const STUCK_SECONDS: u32 = 120;
 /// The directory of a branched run, as seen from the working directory. Each copy has another one, so no simulated
 /// process may know its absolute path.
 const RUN_DIRECTORY: &str = "..";
+
+/// How far in the past a simulation with real programs starts. That leaves room for the jumps of its clock in the first
+/// stage, so each copy can set its date forward to the real one.
+const FIRST_STAGE_TRAIL: Duration = Duration::from_mins(20);
 
 /// Set at each virtual second, and cleared at each real second.
 static CLOCK_HAS_ADVANCED: AtomicBool = AtomicBool::new(false);
@@ -63,7 +69,13 @@ pub fn is_available() -> bool {
 /// randomness of the calling thread follow from a seed. Any thread may end the process.
 #[must_use]
 pub fn main(programs: Programs, seed_thread: fn(u64), driver: Option<Driver>) -> ExitCode {
+    let seed_thread = if is_bridged() { |_| {} } else { seed_thread };
     exit_after(serve(programs, seed_thread, move |seed, request| scenario_job(seed, request, driver)))
+}
+
+/// Returns whether real programs may join the simulation. Their keys must not follow from the seed.
+fn is_bridged() -> bool {
+    std::env::args_os().nth(1).is_some_and(|argument| argument == BRIDGED_ARGUMENT)
 }
 
 /// Like [`main`], but for any job. The parent calls [`run_job`].
@@ -176,17 +188,21 @@ fn simulate(seed: u64, programs: Programs, work: Work) -> anyhow::Result<Infalli
 
 /// Runs a scenario and reports its result.
 fn scenario_job(seed: u64, request: &[u8], application_driver: Option<Driver>) -> anyhow::Result<Work> {
-    let Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views, ending } =
+    let Request { scenario, timing, mutant, dir, process_images, program_directory, client, wants_views, ending } =
         decode(request).context("decoding the scenario")?;
     let options = RunOptions {
         backend: Backend::Simulation,
         seed,
         process_images,
         program_directory: Some(program_directory),
+        client,
         application_driver,
         ..RunOptions::new(timing, mutant, dir)
     };
     Ok(Box::pin(async move {
+        if is_bridged() {
+            sim::allow_bridges(FIRST_STAGE_TRAIL);
+        }
         let result = match ending {
             Ending::Finish => run_whole(&scenario, &options, wants_views).await,
             Ending::Pause => run_in_stages(scenario, options).await,
@@ -235,6 +251,7 @@ fn continue_in_copy() -> anyhow::Result<Continuation> {
     while !IS_WATCHED.swap(false, Ordering::Acquire) {
         thread::yield_now();
     }
+    let workspaces = set_workspaces_aside().context("keeping the files of the client")?;
     // SAFETY: the only other thread is now in `watch_clock`, which just sleeps and uses atomics. `watch_input` starts
     // its thread only after the last copy.
     let files = unsafe { Snapshot::take(Path::new(RUN_DIRECTORY)) }.context("reading the files of a checkpoint")?;
@@ -250,10 +267,24 @@ fn continue_in_copy() -> anyhow::Result<Continuation> {
     unsafe { files.restore(&next.dir) }
         .with_context(|| format!("writing the files of a checkpoint to {}", next.dir.display()))?;
     enter(&next.dir)?;
+    workspaces.iter().try_for_each(|kept| copy_except(kept, Path::new(WORKSPACES), |_| false))?;
+    if is_bridged() {
+        sim::allow_bridges(Duration::ZERO);
+    }
     // The files take less time to leak than to free, which would copy their pages.
     std::mem::forget(files);
     thread::Builder::new().spawn(|| exit_after(watch_clock()))?;
     Ok(next)
+}
+
+/// Moves the files of real programs next to the run's directory, and returns their new path. They may be too large for a
+/// [`Snapshot`], which is in memory.
+fn set_workspaces_aside() -> io::Result<Option<PathBuf>> {
+    if !Path::new(WORKSPACES).exists() {
+        return Ok(None);
+    }
+    let kept = Path::new(RUN_DIRECTORY).canonicalize()?.with_extension(WORKSPACES);
+    std::fs::rename(WORKSPACES, &kept).map(|()| Some(kept))
 }
 
 /// Makes the cluster of the run in `directory` the working directory.

@@ -3,7 +3,7 @@
 //!
 //! - [`subject`] makes the scenario to sweep, and [`update`] splits one of its arms into a setup and an update.
 //!   [`services`] chooses where requests go.
-//! - [`row`] has the faults, and [`step`] the writes at which they strike.
+//! - [`row`] has the faults, and [`step`] the writes at which they strike. [`race`] orders those of a program.
 //! - [`plan`] enumerates the cells, each of which is one run. [`cell`] judges such a run, and [`goal`] compares its
 //!   objects with those of a run without faults. [`secrets`] masks what it reports.
 //! - [`map`] collects the results, and [`mark`] classifies them. `summary` describes them, and [`text`] and [`html`] draw
@@ -15,6 +15,7 @@ pub mod html;
 pub mod map;
 pub mod mark;
 pub mod plan;
+pub mod race;
 pub mod row;
 pub mod secrets;
 pub mod services;

@@ -9,6 +9,7 @@ use squall_lab::report::Summary;
 use squall_lab::runner::Backend;
 use squall_lab::scenario::command_line;
 use squall_lab::series::{FormatVersion, MergeError, Series};
+use squall_lab::tap::Position;
 use squall_referee::verdict::{Outcome as Verdict, Reason};
 
 use crate::cell::{Finding, Outcome};
@@ -144,12 +145,14 @@ impl Map {
         words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
     }
 
-    /// Adds the results of another shard.
+    /// Adds the results of another shard. Its steps are matched by their writes, because the controllers may need a step
+    /// more or less in the run of a program.
     pub fn merge(&mut self, other: Self) -> Result<(), MergeError> {
         let identity = |map: &Self| {
-            let steps: Vec<_> =
-                map.updates.iter().flat_map(|grid| &grid.steps).map(|step| step.position.clone()).collect();
-            (map.arguments.clone(), map.backend, map.size, steps)
+            let of_client = |grid: &Grid| -> BTreeSet<Position> {
+                grid.steps.iter().filter(|step| step.by_client).map(|step| step.position.clone()).collect()
+            };
+            (map.arguments.clone(), map.backend, map.faults.clone(), Vec::from_iter(map.updates.iter().map(of_client)))
         };
         if identity(self) != identity(&other) {
             return Err(MergeError::OtherInputs);
@@ -158,10 +161,24 @@ impl Map {
         self.left_out_by.extend(other.left_out_by);
         self.interrupted |= other.interrupted;
         self.differences.extend(other.differences);
-        for (own, other) in self.updates.iter_mut().zip(other.updates) {
-            own.cells.extend(other.cells);
-            own.without_update.extend(other.without_update);
+        for (update, grid) in other.updates.into_iter().enumerate() {
+            let own = &mut self.updates[update];
+            own.without_update.extend(grid.without_update);
+            let columns = Vec::from_iter(grid.steps.into_iter().map(|step| own.column_of(step)));
+            let known: BTreeSet<Vec<Strike>> = own.cells.iter().map(|cell| cell.strikes.clone()).collect();
+            for cell in grid.cells {
+                let moved = |it: &Strike| Some(Strike { step: *columns.get(it.step)?, fault: it.fault });
+                let valid = cell.strikes.iter().map(|it| moved(it).filter(|it| it.fault < self.faults.len()));
+                match valid.collect::<Option<Vec<Strike>>>().ok_or(MergeError::OtherInputs)? {
+                    strikes if strikes == cell.strikes && !known.contains(&strikes) => {
+                        self.updates[update].cells.push(cell);
+                    }
+                    strikes if known.contains(&strikes) => self.updates[update].keep_worse(&strikes, cell.finding),
+                    strikes => self.add(update, strikes, cell.finding),
+                }
+            }
         }
+        self.size = self.size.max(other.size).max(self.cells().count());
         Ok(())
     }
 
@@ -261,6 +278,23 @@ pub fn verdict(finding: &Finding, usual_loss: usize, fail_on: &[FailOn]) -> Verd
 }
 
 impl Grid {
+    /// Returns the index of the step with the same write, which is added if it is missing.
+    fn column_of(&mut self, step: Step) -> usize {
+        self.steps.iter().position(|own| own.position == step.position).unwrap_or_else(|| {
+            self.steps.push(step);
+            self.steps.len() - 1
+        })
+    }
+
+    /// Takes the result of another run of a cell, if it is worse.
+    fn keep_worse(&mut self, strikes: &[Strike], finding: Finding) {
+        let is_better =
+            |cell: &&mut Cell| cell.strikes == strikes && Mark::of(&cell.finding, 0) < Mark::of(&finding, 0);
+        if let Some(cell) = self.cells.iter_mut().find(is_better) {
+            cell.finding = finding;
+        }
+    }
+
     /// Returns what a reader of the grid must know.
     #[must_use]
     pub fn remarks(&self) -> Vec<String> {

@@ -27,22 +27,28 @@ pub struct Plan {
     pub has_pairs: bool,
 }
 
-/// Returns each fault at each step. What a killed or cut-off program leaves depends only on its own writes, so those
-/// faults strike only there.
+/// Returns each fault at each step. What a killed or cut-off program leaves depends on its own writes, and on how far
+/// the cluster has come while it waits, so those faults strike only there.
 #[must_use]
 pub fn strikes(steps: &[Step], rows: &[Row], client: ClientKind) -> Vec<Strike> {
     let all = (0..steps.len()).flat_map(|step| (0..rows.len()).map(move |fault| Strike { step, fault }));
-    all.filter(|it| client == ClientKind::Commands || steps[it.step].by_client || !rows[it.fault].fault.is_on_client())
-        .collect()
+    let concerns_client = |step: &Step| client == ClientKind::Commands || step.by_client || step.wait.is_some();
+    all.filter(|it| concerns_client(&steps[it.step]) || !rows[it.fault].fault.is_on_client()).collect()
 }
 
-/// Returns the strikes that hit the client, and a random sample of each row's others.
+/// Returns the strikes that hit the client, and a random sample of each row's others. Of a program's wait, only the
+/// beginning, the middle and the end are tried.
 #[must_use]
 pub fn quick(strikes: &[Strike], steps: &[Step], rows: &[Row], seed: u64) -> Vec<Strike> {
     let mut random = Rng::with_seed(seed);
     let hits_client =
         |it: &Strike| rows[it.fault].fault.is_on_client() || rows[it.fault].needs_update() && steps[it.step].by_client;
     let (mut chosen, others): (Vec<Strike>, Vec<Strike>) = strikes.iter().copied().partition(hits_client);
+    chosen.retain(|strike| {
+        let Some(wait) = steps[strike.step].wait else { return true };
+        let within = Vec::from_iter((0..steps.len()).filter(|step| steps[*step].wait == Some(wait)));
+        [0, within.len() / 2, within.len() - 1].iter().any(|index| within[*index] == strike.step)
+    });
     for fault in 0..rows.len() {
         chosen.extend(random.choose_multiple(others.iter().filter(|strike| strike.fault == fault), QUICK_SAMPLE));
     }
@@ -102,6 +108,25 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn client_of_a_program_is_struck_at_its_writes_and_within_its_waits() {
+        let step = |by_client, wait| Step {
+            position: "POST pods".parse().unwrap(),
+            text: String::new(),
+            object: String::new(),
+            by_client,
+            is_after_client: false,
+            wait,
+        };
+        let waits = [Some(0), Some(1), Some(1), Some(1), Some(1), Some(1), None];
+        let steps = Vec::from_iter([step(true, None)].into_iter().chain(waits.map(|wait| step(false, wait))));
+        let rows = crate::row::select(&["kill-client".to_owned()], None, ClientKind::Program).unwrap();
+        let all = strikes(&steps, &rows, ClientKind::Program);
+        let columns = |strikes: &[Strike]| Vec::from_iter(strikes.iter().map(|strike| strike.step));
+        assert_eq!(columns(&all), [0, 1, 2, 3, 4, 5, 6]);
+        assert_eq!(columns(&quick(&all, &steps, &rows, 1)), [0, 1, 2, 4, 6]);
+    }
 
     #[test]
     fn every_cell_comes_once() {

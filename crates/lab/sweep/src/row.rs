@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use squall_api::manifest;
+use squall_cluster::TimingProfile;
 use squall_lab::faults::Fault;
+use squall_lab::runner::FAST_TIMING_DIVISOR;
 
 /// Long enough for a new leader to take over, with `fast` timing.
 const ELECTION: Lasts = Lasts::For(Duration::from_secs(3));
@@ -14,10 +16,10 @@ const MOMENT: Lasts = Lasts::For(Duration::from_millis(100));
 /// A standard row: its name, its fault, and what happens in the words of a summary.
 type Standard = (&'static str, &'static str, Lasts, &'static str);
 
-const STANDARD: [Standard; 14] = [
+const STANDARD: [Standard; 15] = [
     ("kill-client", "kill: client", MOMENT, "the client is killed"),
-    // Healing kills a client that has not ended within five seconds.
-    (CANCEL, "terminate: client", MOMENT, "the client is cancelled"),
+    (SIGNALS[0], "cancel: client", MOMENT, "the client is cancelled"),
+    (SIGNALS[1], "terminate: client", MOMENT, "the client is interrupted"),
     (PROGRAM_CUT.0, "cut: {from: client}", Lasts::UntilClientEnds, PROGRAM_CUT.3),
     // Each cell puts its own write here.
     ("lose-response", "loseResponse: POST pods", MOMENT, "a response is lost"),
@@ -32,11 +34,15 @@ const STANDARD: [Standard; 14] = [
     ("kill-node", "kill: busiest-node", NODE_LOSS, "a node dies"),
     ("isolate-node", "cut: {from: busiest-node}", NODE_LOSS, "a node is cut off"),
 ];
-/// Squall's own commands do not handle SIGTERM, so only programs have this row by default.
-const CANCEL: &str = "cancel-client";
-/// A program would take minutes of real time to give up on a connection that hangs.
-const PROGRAM_CUT: Standard =
-    ("cut-client", "cut: {from: client, reset: true}", NODE_LOSS, "the client loses its network");
+/// Squall's own commands handle no signals, so only programs have these rows by default.
+const SIGNALS: [&str; 2] = ["cancel-client", "interrupt-client"];
+/// A program would take minutes of real time to give up on a connection that hangs. This cut passes in real time.
+const PROGRAM_CUT: Standard = (
+    "cut-client",
+    "cut: {from: client, reset: true}",
+    Lasts::For(Duration::from_secs(6)),
+    "the client loses its network",
+);
 
 /// What runs the update.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,6 +51,26 @@ pub enum ClientKind {
     Commands,
     /// Another program.
     Program,
+}
+
+impl ClientKind {
+    /// Returns the timing of the cluster. A second of a program must be a second of the cluster.
+    #[must_use]
+    pub const fn timing(self) -> TimingProfile {
+        match self {
+            Self::Commands => TimingProfile::Fast,
+            Self::Program => TimingProfile::K8s,
+        }
+    }
+
+    /// Converts a duration that suits the `fast` timing to [`Self::timing`].
+    #[must_use]
+    pub const fn scaled(self, fast: Duration) -> Duration {
+        match self {
+            Self::Commands => fast,
+            Self::Program => fast.saturating_mul(FAST_TIMING_DIVISOR),
+        }
+    }
 }
 
 /// A fault that strikes at every step.
@@ -71,7 +97,8 @@ pub enum Lasts {
 pub fn select(requested: &[String], duration: Option<Duration>, client: ClientKind) -> Result<Vec<Row>, String> {
     let is_program = client == ClientKind::Program;
     let standard = STANDARD.map(|(name, ..)| name.to_owned());
-    let usual: Vec<String> = standard.iter().filter(|name| is_program || *name != CANCEL).cloned().collect();
+    let usual: Vec<String> =
+        standard.iter().filter(|name| is_program || !SIGNALS.contains(&name.as_str())).cloned().collect();
     let mut rows: Vec<Row> = Vec::new();
     for text in if requested.is_empty() { &usual } else { requested } {
         let mut known = is_program.then_some(&PROGRAM_CUT).into_iter().chain(&STANDARD);
@@ -88,7 +115,13 @@ pub fn select(requested: &[String], duration: Option<Duration>, client: ClientKi
             }
         };
         if rows.iter().all(|row| row.name != name) {
-            rows.push(Row { name, fault, lasts: duration.filter(|_| lasts != MOMENT).map_or(lasts, Lasts::For) });
+            let lasts = match (lasts, duration) {
+                (MOMENT, _) => lasts,
+                (_, Some(time)) => Lasts::For(time),
+                (Lasts::For(time), None) if name != PROGRAM_CUT.0 => Lasts::For(client.scaled(time)),
+                (Lasts::For(_) | Lasts::UntilClientEnds, None) => lasts,
+            };
+            rows.push(Row { name, fault, lasts });
         }
     }
     Ok(rows)
@@ -102,6 +135,15 @@ pub fn event(name: &str) -> String {
 }
 
 impl Row {
+    /// Returns how long the fault lasts, unless the client decides that.
+    #[must_use]
+    pub const fn length(&self) -> Option<Duration> {
+        match self.lasts {
+            Lasts::For(time) => Some(time),
+            Lasts::UntilClientEnds => None,
+        }
+    }
+
     /// Returns whether the fault means nothing without an update, because it needs a client or a write.
     #[must_use]
     pub fn needs_update(&self) -> bool {

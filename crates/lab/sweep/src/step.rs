@@ -1,13 +1,13 @@
 //! The steps of an update: the writes of its run without faults. Each is a column of the map.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_lab::runner::{Record, Write, Writer};
 use squall_lab::tap::Position;
-
-use crate::row::ClientKind;
 
 /// A write at which faults strike.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -26,6 +26,9 @@ pub struct Step {
     /// Whether the client has ended by then.
     #[serde(skip)]
     pub is_after_client: bool,
+    /// If a program waits for the cluster meanwhile, the index of that wait.
+    #[serde(skip)]
+    pub wait: Option<usize>,
 }
 
 /// Which writes are steps.
@@ -51,10 +54,9 @@ pub fn generalize(writes: &mut [Write], other: &[Write]) {
     }
 }
 
-/// Returns the steps of a run without faults. A program races with the controllers, so its own writes come first, where
-/// they have the same numbers in every sweep.
+/// Returns the steps of a run without faults. `waits` are those of [its program](crate::race::waits).
 #[must_use]
-pub fn of_run(record: &Record, writes: Writes, client: ClientKind) -> Vec<Step> {
+pub fn of_run(record: &Record, writes: Writes, waits: &[Range<Duration>]) -> Vec<Step> {
     let end = record.arms.iter().flat_map(|arm| &arm.steps).map(|step| step.to).max();
     let is_report =
         |resource: &str| resource.ends_with("/status") || ["endpoints", "endpointslices"].contains(&resource);
@@ -70,13 +72,12 @@ pub fn of_run(record: &Record, writes: Writes, client: ClientKind) -> Vec<Step> 
         object: write.object.clone(),
         by_client: write.writer == Writer::Client,
         is_after_client: record.client.as_ref().is_some_and(|client| write.at > client.to),
+        wait: waits.iter().position(|wait| wait.contains(&write.at)).filter(|_| write.writer != Writer::Client),
     };
-    let is_early = |step: &Step| step.by_client || client == ClientKind::Commands;
-    let (early, late): (Vec<Step>, Vec<Step>) = record.writes.iter().filter(is_step).map(step).partition(is_early);
-    [early, late].concat()
+    record.writes.iter().filter(is_step).map(step).collect()
 }
 
-fn describe(Write { position, writer, object, replicas, .. }: &Write) -> String {
+fn describe(Write { position, writer, object, created, replicas, .. }: &Write) -> String {
     let writer = match writer {
         Writer::Client => "client",
         Writer::Controller => "controller",
@@ -87,7 +88,7 @@ fn describe(Write { position, writer, object, replicas, .. }: &Write) -> String 
         (_, Some("binding")) => format!("scheduler places {object}"),
         (_, Some("eviction")) => format!("{writer} evicts {object}"),
         (_, Some("status")) => format!("{writer} reports on {object}"),
-        ("POST", _) => format!("{writer} creates {object}{size}"),
+        (method, _) if method == "POST" || *created => format!("{writer} creates {object}{size}"),
         ("DELETE", _) => format!("{writer} deletes {object}"),
         _ => format!("{writer} changes {object}{size}"),
     }

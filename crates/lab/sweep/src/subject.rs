@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use squall_api::manifest;
 use squall_lab::scenario::{Apply, Arm, Client, ClusterConfig, Condition, Images, Objects, Scenario, Step, built_in};
 
+use crate::row::ClientKind;
 use crate::update::Update;
 
 /// How long the workloads may take to settle. It is ten minutes of cluster time, the default deadline of a rollout.
@@ -84,7 +85,14 @@ impl Subject {
             dir,
         };
         let client = Client { optional: true, repair: vec![command.clone()], ..Client::new(vec![command], timeout) };
-        Update { name: "update".to_owned(), setup, client, settled, expect: Vec::new() }
+        Update {
+            name: "update".to_owned(),
+            setup,
+            client,
+            settled,
+            expect: Vec::new(),
+            timed_for: ClientKind::Commands,
+        }
     }
 }
 

@@ -3,21 +3,26 @@
 use std::time::Duration;
 
 use squall_cluster::Role;
-use squall_lab::faults::{Fault, LoseResponse};
+use squall_lab::faults::{ApiFault, Fault, LoseResponse};
 use squall_lab::random::with_faults;
+use squall_lab::runner::ADMINS;
 use squall_lab::scenario::{
     Arm, Await, Barrier, Client, Condition, Expectation, FaultStep, Healing, Load, Recording, Scenario, StartLoad,
     StartRecording, Step, Trigger,
 };
 use squall_lab::tap::Position;
 
-use crate::row::{ClientKind, Lasts, Row};
+use crate::race::WRITE_DELAY;
+use crate::row::{ClientKind, Row};
 use crate::services::ServiceName;
 
 /// How long the workloads must stay settled at the end. A member that has just been healed may still have news.
+/// Like the other durations here, this suits the `fast` timing.
 const STAYS_SETTLED: Duration = Duration::from_millis(500);
 /// The requests per second. A pod that exits before the nodes know of that then loses some.
 const RATE: u32 = 50;
+/// The same on true time, where that takes ten times as long.
+const TRUE_TIME_RATE: u32 = 10;
 /// How long a Service with ready pods may take to respond.
 const FIRST_RESPONSE: Duration = Duration::from_secs(10);
 
@@ -33,6 +38,8 @@ pub struct Update {
     pub settled: Condition,
     /// The arm's own expectations.
     pub expect: Vec<Expectation>,
+    /// What the durations suit.
+    pub timed_for: ClientKind,
 }
 
 /// Which cluster a run gets.
@@ -71,7 +78,7 @@ impl Update {
         let (name, expect) = (arm.name.clone(), std::mem::take(&mut arm.expect));
         let setup = Scenario { faults_may_miss: true, arms: vec![arm], ..scenario.clone() };
         let client = Client { optional: true, repair: steps.clone(), ..Client::new(steps, within) };
-        Ok(Self { name, setup, client, settled: Condition::Settled, expect })
+        Ok(Self { name, setup, client, settled: Condition::Settled, expect, timed_for: ClientKind::Commands })
     }
 
     /// Returns what runs the update.
@@ -79,6 +86,24 @@ impl Update {
     pub fn client_kind(&self) -> ClientKind {
         let has_program = self.client.steps.iter().any(|step| matches!(step, Step::Program(_)));
         if has_program { ClientKind::Program } else { ClientKind::Commands }
+    }
+
+    /// Stretches the time limits of the waits for the cluster, so that they suit the timing for this kind of client.
+    pub fn set_timing(&mut self, client: ClientKind) {
+        let Self { setup: Scenario { limit, settle, arms, .. }, client: Client { steps, repair, .. }, expect, .. } =
+            self;
+        let mut limits = vec![limit, settle];
+        limits.extend(expect.iter_mut().map(|expected| &mut expected.within));
+        let mut pending = Vec::from_iter(arms.iter_mut().flat_map(|arm| &mut arm.steps).chain(steps).chain(repair));
+        while let Some(step) = pending.pop() {
+            match step {
+                Step::Await(Await { within, .. }) | Step::Load(StartLoad { within, .. }) => limits.push(within),
+                Step::Client(client) => pending.extend(&mut client.steps),
+                _ => {}
+            }
+        }
+        limits.into_iter().for_each(|limit| *limit = client.scaled(*limit));
+        self.timed_for = client;
     }
 
     /// Sends requests to these Services, and to no others. An arm has one load, so each Service gets an arm.
@@ -89,12 +114,14 @@ impl Update {
             arm.steps.retain(|step| !matches!(step, Step::Barrier(_)));
             arm.steps.extend([deployed.clone(), loaded.clone()]);
         }
+        let rate = if self.timed_for == ClientKind::Program { TRUE_TIME_RATE } else { RATE };
+        let within = self.timed_for.scaled(FIRST_RESPONSE);
         self.setup.arms.extend(services.iter().map(|service| {
-            let load = Load { rate: Some(RATE), ..Load::new(&service.name, 1) };
+            let load = Load { rate: Some(rate), ..Load::new(&service.name, 1) };
             Arm {
                 name: format!("service/{service}"),
                 namespace: Some(service.namespace.clone()),
-                steps: vec![deployed.clone(), Step::Load(StartLoad { load, within: FIRST_RESPONSE }), loaded.clone()],
+                steps: vec![deployed.clone(), Step::Load(StartLoad { load, within }), loaded.clone()],
                 expect: Vec::new(),
                 clients_may_fail: false,
                 never_fewer: Vec::new(),
@@ -107,6 +134,21 @@ impl Update {
     pub fn without_faults(&self, size: Size) -> Stages {
         let record = Step::Record(StartRecording { record: Recording::Writes });
         self.stages(vec![record, Step::Client(Client { repair: Vec::new(), ..self.client.clone() })], size)
+    }
+
+    /// Returns the run in which each of the client's `writes` is delayed by [`WRITE_DELAY`].
+    #[must_use]
+    pub fn with_delayed_writes(&self, writes: usize, size: Size) -> Stages {
+        let delay = |verb: &str| {
+            let fault = Fault::Api(Box::new(ApiFault::delaying(ADMINS, verb, WRITE_DELAY)));
+            let (name, trigger, healing) = (format!("delay-{verb}"), Trigger::Now, Healing::AtEnd);
+            Step::Fault(Box::new(FaultStep { name, fault, trigger, healing }))
+        };
+        let record = Step::Record(StartRecording { record: Recording::ClientWrites });
+        let within = self.client.within.saturating_add(WRITE_DELAY.mul_f64(writes as f64));
+        let client = Step::Client(Client { repair: Vec::new(), within, ..self.client.clone() });
+        let delays = ["create", "update", "patch", "delete"].map(delay);
+        self.stages([record].into_iter().chain(delays).chain([client]).collect(), size)
     }
 
     /// Returns the run with these faults at these writes.
@@ -142,8 +184,9 @@ impl Update {
         whole.limit = [whole.limit, self.client.within, self.client.within, within]
             .into_iter()
             .fold(within, Duration::saturating_add);
+        let stays = self.timed_for.scaled(STAYS_SETTLED);
         for arm in &mut whole.arms {
-            arm.expect = vec![Expectation { condition: condition.clone(), within, stays: STAYS_SETTLED }];
+            arm.expect = vec![Expectation { condition: condition.clone(), within, stays }];
         }
         if let Some(arm) = whole.arms.first_mut() {
             arm.steps.extend(steps);
@@ -160,11 +203,8 @@ impl Update {
     }
 }
 
-const fn healing(row: &Row) -> Healing {
-    match row.lasts {
-        Lasts::For(time) => Healing::After(time),
-        Lasts::UntilClientEnds => Healing::AtEnd,
-    }
+fn healing(row: &Row) -> Healing {
+    row.length().map_or(Healing::AtEnd, Healing::After)
 }
 
 /// Removes the members and the links that no fault needs.

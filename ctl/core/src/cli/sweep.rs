@@ -46,7 +46,7 @@ pub struct SweepArgs {
     /// Kind or field that need not end as it does without faults, like ConfigMap.data.deployedAt
     #[arg(long, value_name = "KIND[.FIELD]")]
     pub ignore: Vec<String>,
-    /// How long the update may take [default for a program: 2m, and in a cell four times as long as without faults]
+    /// How long the update may take [default: 10m, and in the cells of a program at least four times as long as without faults]
     #[arg(long, value_name = "DURATION", value_parser = squall_api::duration::parse, requires = "update")]
     pub timeout: Option<Duration>,
     /// Try the faults of the client at every step, but each other fault at only two
@@ -58,7 +58,7 @@ pub struct SweepArgs {
     /// Fault to try: a row of the map, or any fault of a scenario, like "kill: 1 of pods" [default: all rows]
     #[arg(long)]
     pub fault: Vec<String>,
-    /// How long the faults last [default: 3s, and 6s on a node]
+    /// How long the faults last [default: 3s, and 6s on a node; ten times that for a program]
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Option<Duration>,
     /// Try every pair of faults, at the same step or at two
@@ -88,7 +88,7 @@ pub struct SweepArgs {
     /// Keep the cluster directory of the cell, with its logs
     #[arg(long, requires = "cell")]
     pub keep: bool,
-    /// Where the cells run [default: simulation, unless there is a real program]
+    /// Where the cells run [default: simulation, unless a pod runs a real program]
     #[arg(long, value_enum)]
     pub backend: Option<Backend>,
     /// Seed of the simulation and of the order of the cells [default: 1]

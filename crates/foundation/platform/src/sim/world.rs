@@ -8,7 +8,7 @@ use tokio::time::Instant;
 
 use super::process::Main;
 
-/// The date at which every simulation starts: midnight on 1 January 2026, UTC.
+/// The date at which a simulation starts: midnight on 1 January 2026, UTC.
 pub const START: Timestamp = Timestamp::constant(1_767_225_600, 0);
 
 /// Returns the entry point of the program with a given name.
@@ -20,6 +20,10 @@ struct World {
     started: Instant,
     /// The time since [`START`] that [`now`] returned last.
     last_reading: Duration,
+    /// The time by which the date has been set forward.
+    skipped: Duration,
+    /// How far the date stays behind the real one, if the simulation allows bridges.
+    trail: Option<Duration>,
     last_process_id: u32,
 }
 
@@ -43,7 +47,8 @@ pub fn run<T>(seed: u64, programs: Programs, main: impl Future<Output = T>) -> s
     let mut builder = tokio::runtime::Builder::new_current_thread();
     let runtime = builder.enable_time().start_paused(true).build_local(tokio::runtime::LocalOptions::default())?;
     let result = runtime.block_on(async {
-        WORLD.set(Some(World { programs, started: Instant::now(), last_reading: Duration::ZERO, last_process_id: 0 }));
+        let (started, last_reading, skipped) = (Instant::now(), Duration::ZERO, Duration::ZERO);
+        WORLD.set(Some(World { programs, started, last_reading, skipped, trail: None, last_process_id: 0 }));
         let first = Process::new(Command::new("init"));
         let result = Owned::by(first.clone(), Box::pin(main)).await;
         first.kill();
@@ -61,11 +66,41 @@ pub fn is_simulated() -> bool {
     WORLD.get().is_some()
 }
 
+/// Lets real programs join this simulation over a [`Bridge`](super::Bridge). The caller must not have seeded `getrandom`,
+/// because their keys are real.
+///
+/// Now, and whenever a bridge opens, the date is set forward to `trail` before the real one. It never goes back, so a
+/// simulation that must have the real date later needs a `trail` for the jumps of its clock until then.
+pub fn allow_bridges(trail: Duration) {
+    WORLD.set(WORLD.get().map(|world| World { trail: Some(trail), ..world }));
+    catch_up_date();
+}
+
+/// Returns whether this thread runs a simulation that real programs can join.
+#[must_use]
+pub fn is_bridged() -> bool {
+    WORLD.get().is_some_and(|world| world.trail.is_some())
+}
+
+/// Returns whether this thread runs a simulation that repeats exactly, and whose keys are therefore not secret.
+#[must_use]
+pub fn is_seeded() -> bool {
+    is_simulated() && !is_bridged()
+}
+
+pub(super) fn catch_up_date() {
+    let Some(world @ World { trail: Some(trail), .. }) = WORLD.get() else { return };
+    let real = Duration::try_from(Timestamp::now().duration_since(START)).unwrap_or_default();
+    let skipped = real.saturating_sub(trail).saturating_sub(world.started.elapsed()).max(world.skipped);
+    WORLD.set(Some(World { skipped, ..world }));
+}
+
 /// Returns the virtual date and time, or `None` outside a simulation. No two readings are equal, as with a real clock
 /// of nanosecond resolution. The names of Events rely on that.
 pub(crate) fn now() -> Option<Timestamp> {
     let world = WORLD.get()?;
-    let reading = world.started.elapsed().max(world.last_reading.saturating_add(Duration::from_nanos(1)));
+    let elapsed = world.started.elapsed().saturating_add(world.skipped);
+    let reading = elapsed.max(world.last_reading.saturating_add(Duration::from_nanos(1)));
     WORLD.set(Some(World { last_reading: reading, ..world }));
     Some(START.checked_add(reading).unwrap_or(Timestamp::MAX))
 }

@@ -25,6 +25,9 @@ pub struct ClientFlags {
     /// Address to which connections to that server are forwarded
     #[arg(long)]
     pub server: SocketAddr,
+    /// Unix socket that leads to that address, if it is in a simulation
+    #[arg(long)]
+    pub bridge: Option<PathBuf>,
     /// What else the program may use.
     #[command(flatten)]
     pub access: ClientAccess,
@@ -57,13 +60,14 @@ impl ClientFlags {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { dir, copy, home, listen, server, access, args } = self;
+        let Self { dir, copy, home, listen, server, bridge, access, args } = self;
         let flags = ArgList::default()
             .flag("dir", dir)
             .flag("copy", copy)
             .flag("home", home)
             .flag("listen", listen.to_string())
             .flag("server", server.to_string())
+            .option("bridge", bridge.as_ref())
             .and(access.to_args());
         args.iter().fold(flags.arg("--"), ArgList::arg)
     }
@@ -90,6 +94,7 @@ mod tests {
     #[test]
     fn flags_round_trip() {
         let flags = ClientFlags {
+            bridge: Some("a.sock".into()),
             dir: "/src".into(),
             copy: "/run/files".into(),
             home: "/run/home".into(),

@@ -138,6 +138,12 @@ impl FaultKind for Api {
 }
 
 impl ApiFault {
+    /// Delays each request with this verb from the users of a group.
+    #[must_use]
+    pub fn delaying(group: &str, verb: &str, delay: Duration) -> Self {
+        Self { group: group.to_owned(), verb: verb.to_owned(), delay, ..Self::default() }
+    }
+
     /// Returns the tap action for this fault, or an error if the parameters are invalid.
     pub fn action(&self) -> Result<Action, String> {
         let watch = self.watch.map(|watch| match watch {

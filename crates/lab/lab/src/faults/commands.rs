@@ -149,16 +149,30 @@ impl Commands {
         })
     }
 
-    /// Waits until a command has exited, and kills it after a timeout.
+    /// Waits until a command has exited, and kills it after a timeout. A confined program is not waited for: it may
+    /// clean up until the time of its client is over.
     pub async fn wait_for_exit(&self, name: &str) -> anyhow::Result<()> {
         let start = Instant::now();
-        while self.states().get(name).is_some_and(|state| *state != CommandState::Ended) {
+        let is_awaited = |it: &TrackedCommand| !it.process.is_confined() && it.process.state() != ProcessState::Stopped;
+        while self.running().get(name).is_some_and(is_awaited) {
             if start.elapsed() >= EXIT_TIMEOUT {
                 return self.kill(name);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
         }
         Ok(())
+    }
+
+    /// Waits until no confined program is alive.
+    pub async fn wait_for_confined(&self) {
+        while self.running().values().any(|command| command.process.is_confined() && command.is_alive()) {
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// [Reaps](ClientProcess::reap) the confined programs.
+    pub fn reap_confined(&self) {
+        self.running().values_mut().filter(|it| it.process.is_confined()).for_each(|it| it.process.reap());
     }
 
     /// Restarts a command if it has exited and is restartable.
@@ -204,6 +218,11 @@ impl Commands {
     /// Sends SIGTERM to a command.
     pub fn terminate(&self, name: &str) -> anyhow::Result<()> {
         self.end_by_fault(name, ClientProcess::terminate)
+    }
+
+    /// [Cancels](ClientProcess::cancel) a command.
+    pub fn cancel(&self, name: &str) -> anyhow::Result<()> {
+        self.end_by_fault(name, ClientProcess::cancel)
     }
 
     /// Sends SIGSTOP to a command.

@@ -31,6 +31,7 @@ mod processes;
 mod victim;
 
 mod api;
+mod cancel;
 mod clock;
 mod cut;
 mod delete;
@@ -59,6 +60,7 @@ use squall_platform::time::Instant;
 use squall_referee::evidence::{Harm, Receipt};
 use squall_server::faults::What;
 
+pub use api::ApiFault;
 pub use commands::{CommandState, Commands};
 pub use context::FaultContext;
 pub use cut::Cut;
@@ -177,6 +179,7 @@ macro_rules! faults {
 faults! {
     Kill => kill,
     Terminate => terminate,
+    Cancel => cancel,
     Pause => pause,
     Restart => restart,
     Tear => tear,
@@ -289,7 +292,13 @@ impl Fault {
     /// Returns whether the fault signals the client, or affects its links.
     #[must_use]
     pub fn is_on_client(&self) -> bool {
-        self.is_on_client_link() || matches!(self.injector(), Injector::Command(_, None))
+        self.is_on_client_link() || self.signals_client()
+    }
+
+    /// Returns whether the fault sends a signal to the client.
+    #[must_use]
+    pub fn signals_client(&self) -> bool {
+        matches!(self.injector(), Injector::Command(_, None))
     }
 
     /// Returns whether a scenario with this fault needs the link proxy.

@@ -122,6 +122,7 @@ impl ArmRunner {
                 biased;
                 result = self.run_step(step) => result,
                 failure = state.wait_for_program_failure() => Err(anyhow!(failure)),
+                reason = state.wait_for_real_pod() => Err(anyhow!(reason)),
             };
             if step.is_mutating() {
                 state.runner.catch_up().await;
@@ -155,6 +156,7 @@ impl ArmRunner {
             self.state.note(format!("stopped: {problem}"));
             self.stopped = Some(problem);
         }
+        self.state.commands.reap_confined();
         self.direct_faults(Directive::Heal);
     }
 

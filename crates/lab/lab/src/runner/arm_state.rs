@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use squall_checkers::traffic::Tally;
 use squall_client::{Reason, TimedOut, WAIT_TIMEOUT};
+use squall_platform::sim;
 use squall_platform::time::Instant;
+use squall_referee::history::Subject;
 use tokio::sync::watch;
 
 use super::record::NoteKind;
@@ -15,7 +17,7 @@ use super::state::Runner;
 use super::wakeups::{POLL_INTERVAL, Wakeups};
 use crate::faults::{Commands, FaultContext};
 use crate::objects::Objects;
-use crate::scenario::{Condition, Observation, Prospect};
+use crate::scenario::{Condition, Observation, Prospect, real_pod};
 
 /// How far the recorded state may lag behind a user's last change.
 pub const MAX_RECORDING_LAG: Duration = Duration::from_secs(3);
@@ -131,6 +133,21 @@ impl ArmState {
                 return failure;
             }
             tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Waits until a program has created a pod that cannot run in this simulation, and says why.
+    pub async fn wait_for_real_pod(&self) -> String {
+        if !sim::is_bridged() {
+            return std::future::pending().await;
+        }
+        let reader = &self.runner.state_reader;
+        let changes = reader.subscribe(|update| matches!(update.object, Subject::Pod(pod) if real_pod(pod).is_some()));
+        loop {
+            if let Some(reason) = reader.with_state(|world| world.pods().find_map(real_pod)) {
+                return reason;
+            }
+            changes.changed().await;
         }
     }
 

@@ -101,6 +101,15 @@ impl Checkpoints {
         })
     }
 
+    /// Simulates the checkpoint after `stages` ahead of the runs that need it.
+    pub fn prepare<'a>(
+        &'a self,
+        stages: &'a [Stage<'a>],
+        options: &'a RunOptions,
+    ) -> LocalBoxFuture<'a, anyhow::Result<()>> {
+        Box::pin(async move { self.checkpoint(stages, options).await.map(drop) })
+    }
+
     /// Ends all checkpoints, and waits until they have exited.
     pub async fn close(&self) {
         self.known.take();
@@ -136,11 +145,11 @@ impl Checkpoints {
         let observer = Observer::for_notes(|_| {});
         let (mut connection, request) = match &origin {
             None => {
-                let (root, connection) = Simulator::start(&directory, ending)?;
+                let options = RunOptions { dir: directory.clone(), ..options.clone() };
+                let (root, connection) = Simulator::start(&options, ending)?;
                 let mut roots = self.roots.borrow_mut();
                 roots.retain_mut(Simulator::is_running);
                 roots.push(root);
-                let options = RunOptions { dir: directory.clone(), ..options.clone() };
                 (connection, simulation::first_request(&stage.scenario, &options, &observer, ending)?)
             }
             Some(origin) => {
@@ -203,10 +212,11 @@ fn key(stages: &[Stage<'_>], options: &RunOptions) -> Vec<u8> {
         backend: _,
         dir: _,
         cancel: _,
-        client: _,
+        client,
         application_driver: _,
     } = options;
     let mut key = encode(&((*seed, *timing), (mutant.clone(), (*process_images, program_directory.clone()))));
+    client.put(&mut key);
     for Stage { scenario, files } in stages {
         scenario.put(&mut key);
         files.len().put(&mut key);

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use squall_platform::sim;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -25,6 +26,8 @@ pub struct ClientRecord {
     pub from: Duration,
     /// When it ended.
     pub to: Duration,
+    /// The most by which a simulation has trailed the real clock while the client's programs ran.
+    pub lag: Duration,
     /// The objects at its start.
     pub before: Snapshot,
     /// The result of its steps.
@@ -78,6 +81,8 @@ impl ClientFailure {
 impl ArmRunner {
     pub(super) async fn run_client(&mut self, client: &Client) -> anyhow::Result<()> {
         let (from, start_revision) = (self.state.runner.now(), self.revision().await);
+        // What an earlier client has seen does not count.
+        let _ = sim::take_lag();
         let failure = self.attempt(&client.steps, client.within).await?;
         match failure {
             Some(failure) if !client.optional => bail!("{failure}"),
@@ -106,8 +111,11 @@ impl ArmRunner {
         let mut failures = vec![failure];
         if !client.repair.is_empty() && (failures[0].is_some() || client.writes.is_some_and(|usual| usual != made)) {
             self.state.note("repairing what the client has left".to_owned());
-            let steps = [client.repair, vec![Step::until(Condition::AllSettled { promote: true }, settle)]].concat();
-            failures.push(self.attempt(&steps, client.within.saturating_add(settle)).await?);
+            let settling = [Step::until(Condition::AllSettled { promote: true }, settle)];
+            failures.push(match self.attempt(&client.repair, client.within).await? {
+                None => self.attempt(&settling, Duration::MAX).await?,
+                failure => failure,
+            });
             revisions.push(self.revision().await);
         }
         let read = timeout(settle, snapshots(&runner.client, &revisions)).await;
@@ -115,7 +123,8 @@ impl ArmRunner {
         let before = objects.next().unwrap_or_default();
         let mut attempts = failures.into_iter().zip(objects).map(|(failure, objects)| Attempt { failure, objects });
         let (first, second) = (attempts.next(), attempts.next());
-        *runner.client_record.lock() = first.map(|first| ClientRecord { from, to, before, first, second });
+        let lag = sim::take_lag();
+        *runner.client_record.lock() = first.map(|first| ClientRecord { from, to, lag, before, first, second });
         Ok(())
     }
 
@@ -158,6 +167,7 @@ impl ArmRunner {
             state.commands.kill(name).ok();
         }
         heal().await;
+        state.commands.reap_confined();
         self.launcher.check_workspace()?;
         let failure = result.err().map(|it| ClientFailure { is_interrupted: interruption.is_cancelled(), ..it });
         failure.iter().for_each(|failure| state.note(format!("the client has ended: {failure}")));
@@ -204,6 +214,7 @@ impl ArmRunner {
                 None => tokio::task::yield_now().await,
             }
         };
+        self.state.commands.reap_confined();
         let end = match (code, exit) {
             (-1, _) => "was killed".to_owned(),
             (0, Exit::Success) | (1.., Exit::Failure) | (_, Exit::Any) => return Ok(()),

@@ -87,12 +87,11 @@ impl Reading {
         let members = cluster.members().into_iter().filter_map(|member| cluster.state(member).1);
         let processes = members.chain(running_commands()).chain(i32::try_from(std::process::id()).ok());
         let threads = processes.flat_map(ThreadTime::of_process);
-        let read = |path: &str| squall_server::files::utf8(path).unwrap_or_default();
         Self {
             at,
             threads: threads.map(|time| (time.thread, (time.ran, time.waited))).collect(),
             commands: time_of_children(&read("/proc/self/stat")).unwrap_or_default(),
-            idle: idle(&read("/proc/stat"), &read("/proc/self/status"), cpu_count()),
+            idle: idle_time(),
         }
     }
 
@@ -117,6 +116,15 @@ fn running_commands() -> Vec<i32> {
         threads.filter_map(|thread| squall_server::files::utf8(thread.path().join("children")).ok()).collect();
     let pids = children.split_whitespace().filter_map(|pid| pid.parse().ok());
     pids.filter(|pid| !Path::new(&format!("/proc/{pid}/cwd/pki")).exists()).collect()
+}
+
+/// Returns the total idle time of the CPUs that this process may use, if it is known.
+pub fn idle_time() -> Option<Duration> {
+    idle(&read("/proc/stat"), &read("/proc/self/status"), cpu_count())
+}
+
+fn read(path: &str) -> String {
+    squall_server::files::utf8(path).unwrap_or_default()
 }
 
 fn cpu_count() -> u32 {

@@ -71,6 +71,10 @@ pub async fn run(
     let injection = {
         let mut injecting = pin!(inject(&state, &step));
         let in_time = tokio::time::timeout(MAX_SUSPENSION, &mut injecting).await;
+        if tap.is_some() && step.fault.signals_client() {
+            // Otherwise chance would decide whether a program handles its signal or the response first.
+            drop(tokio::time::timeout(MAX_SUSPENSION, state.commands.wait_for_confined()).await);
+        }
         drop(tap);
         match in_time {
             Ok(injection) => injection,

@@ -114,31 +114,33 @@ impl Launcher {
         self.count += 1;
         let state = self.state.clone();
         let cluster = state.runner.cluster.lock().await;
-        let mut environment = Vec::new();
-        let (command, background, exit) = match step {
-            Step::Ctl(ctl) => (self.client_command(None, ctl.args.clone()), ctl.background.clone(), ctl.exit),
-            Step::Apply(apply) => (self.apply_command(apply, &cluster)?, apply.background.clone(), Exit::Success),
+        let start = |command: ClientCommand| {
+            let (user, groups) = ("admin".to_owned(), [ADMINS.to_owned(), command.group()]);
+            let guest = Guest { user, groups, namespace: state.namespace.clone(), environment: Vec::new() };
+            cluster.start_guest(&command, &guest)
+        };
+        let (process, background, exit) = match step {
+            Step::Ctl(ctl) => (start(self.client_command(None, ctl.args.clone()))?, ctl.background.clone(), ctl.exit),
+            Step::Apply(apply) => {
+                (start(self.apply_command(apply, &cluster)?)?, apply.background.clone(), Exit::Success)
+            }
             Step::Program(program) => {
                 let workspace = self.workspace.take().map_or_else(|| Workspace::create(&cluster, &state), Ok)?;
-                let workspace = self.workspace.insert(workspace);
-                let (path, args) = workspace.command(&program.args)?;
-                environment = workspace.environment();
-                (self.client_command(Some(path), args), None, Exit::Success)
+                let flags = self.workspace.insert(workspace).prepare(&program.args)?;
+                (cluster.start_confined(flags, &self.log())?, None, Exit::Success)
             }
             _ => return Ok(None),
         };
-        let groups = [ADMINS.to_owned(), command.group()];
-        let guest = Guest { user: "admin".to_owned(), groups, namespace: state.namespace.clone(), environment };
         let is_in_background = background.is_some();
         let name = background.unwrap_or_else(|| format!("command-{}", self.count));
-        state.commands.add(&name, cluster.start_guest(&command, &guest)?, None);
+        state.commands.add(&name, process, None);
         state.note(format!("$ {step}   # {name}"));
         Ok(Some(Started { name, exit, is_in_background }))
     }
 
     /// Fails if a program has pointed its kubeconfig to another cluster.
     pub fn check_workspace(&self) -> anyhow::Result<()> {
-        self.workspace.as_ref().map_or(Ok(()), Workspace::check_kubeconfig)
+        self.workspace.as_ref().map_or(Ok(()), |workspace| workspace.kubeconfig().map(drop))
     }
 
     /// Writes the objects to a file, and returns the command that applies it.
@@ -158,7 +160,10 @@ impl Launcher {
     fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {
         let slot = self.state.slot;
         let dir = self.state.runner.dir.clone();
-        let log = format!("{}-{}.log", self.state.name, self.count);
-        ClientCommand { program, words: args, slot, account: None, folder: dir, log }
+        ClientCommand { program, words: args, slot, account: None, folder: dir, log: self.log() }
+    }
+
+    fn log(&self) -> String {
+        format!("{}-{}.log", self.state.name, self.count)
     }
 }

@@ -16,7 +16,7 @@
 //! - `load` starts and stops the requests of an arm. `destination` finds their Service, through an `ingress` if
 //!   necessary, and `edges` runs the ingress controllers and load balancers that they pass.
 //! - `leaders` records who the leaders are over time.
-//! - `cpu` measures CPU contention.
+//! - `cpu` measures CPU contention, and `capacity` decides how many runs may go on at once.
 //! - `backends` knows the pods that get requests, and `program_logs` what their programs have printed.
 //! - `view` provides live snapshots of the run, and [`timeline`] its pod counts over time.
 //! - `blocked` detects a rollout that cannot finish, and `failed_start` a real program that cannot start.
@@ -36,6 +36,7 @@ mod blind_spots;
 mod blocked;
 mod branching;
 pub mod by_hand;
+mod capacity;
 mod client;
 mod command_exit;
 mod cpu;
@@ -70,6 +71,7 @@ mod writes;
 mod zombies;
 
 pub use branching::{Checkpoints, Stage};
+pub use capacity::{Capacity, Slot};
 pub use client::{Attempt, ClientFailure, ClientRecord};
 pub use cpu::Starved;
 pub use options::{Backend, ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
@@ -80,5 +82,6 @@ pub(crate) use run::{CLUSTER_DIRECTORY, StartedRun};
 pub use state::Observer;
 pub use view::{VersionPods, View, version_of};
 pub use workspace::copy_directory;
+pub(crate) use workspace::{WORKSPACES, copy_except};
 pub(crate) use writes::stop_at;
-pub use writes::{Write, Writer};
+pub use writes::{ADMINS, Write, Writer};

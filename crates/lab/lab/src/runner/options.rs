@@ -56,7 +56,8 @@ pub struct RunOptions {
 pub struct ClientOptions {
     /// What they may use outside their sandbox. The paths are canonical.
     pub access: ClientAccess,
-    /// An earlier copy of the scenario's directory, to copy in its place.
+    /// An earlier copy of the scenario's directory, to copy in its place. With it, the programs can join a simulation,
+    /// which then does not repeat exactly.
     pub files: Option<PathBuf>,
 }
 

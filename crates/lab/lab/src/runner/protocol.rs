@@ -9,9 +9,10 @@
 use std::path::PathBuf;
 
 use squall_cluster::{ProcessImages, TimingProfile};
+use squall_server::flags::ClientAccess;
 
 use super::client::{Attempt, ClientFailure, ClientRecord};
-use super::options::Backend;
+use super::options::{Backend, ClientOptions};
 use super::program_logs::{ProgramLine, ProgramLog};
 use super::record::{Note, NoteKind, Record};
 use super::timeline::{Mark, Point, Timeline};
@@ -19,6 +20,9 @@ use super::view::{VersionPods, View};
 use super::writes::Write;
 use crate::scenario::{Arm, ClusterConfig, Expectation, Images, Scenario, Step};
 use crate::wire::{Wire, encode, wire_enum, wire_json, wire_struct};
+
+/// The argument that starts a simulator which real programs can join.
+pub const BRIDGED_ARGUMENT: &str = "bridged";
 
 /// What the simulator must run. All paths are absolute, because it changes its working directory.
 #[derive(Debug)]
@@ -29,6 +33,7 @@ pub struct Request {
     pub dir: PathBuf,
     pub process_images: ProcessImages,
     pub program_directory: PathBuf,
+    pub client: ClientOptions,
     /// Whether the observer has a callback for views.
     pub wants_views: bool,
     pub ending: Ending,
@@ -70,7 +75,9 @@ pub fn frame(message: &impl Wire) -> Vec<u8> {
 }
 
 wire_struct! {
-    Request { scenario, timing, mutant, dir, process_images, program_directory, wants_views, ending }
+    Request { scenario, timing, mutant, dir, process_images, program_directory, client, wants_views, ending }
+    ClientOptions { access, files }
+    ClientAccess { allow_path, allow_env, allow_network, no_sandbox }
     Continuation { scenario, dir, ending }
     Scenario { name, title, explain, cluster, limit, settle, mutant, arms, faults_may_miss, images, dir }
     Arm { name, namespace, steps, expect, clients_may_fail, never_fewer }
@@ -80,7 +87,7 @@ wire_struct! {
         duration, verdict, arms, faults, terms, notes, logs, journal, history, application, differences, writes,
         timelines, client,
     }
-    ClientRecord { from, to, before, first, second }
+    ClientRecord { from, to, lag, before, first, second }
     Attempt { failure, objects }
     ClientFailure { text, output, is_interrupted }
     Timeline { points, marks }

@@ -15,7 +15,7 @@ use tokio::net::UnixStream;
 use tokio::process::{Child, Command};
 
 use super::options::RunOptions;
-use super::protocol::{Ending, Report, Request, frame};
+use super::protocol::{BRIDGED_ARGUMENT, Ending, Report, Request, frame};
 use super::record::Record;
 use super::state::Observer;
 use crate::scenario::Scenario;
@@ -44,7 +44,7 @@ pub(super) enum LastReport {
 pub async fn run(scenario: &Scenario, options: &RunOptions, observer: Observer) -> anyhow::Result<Record> {
     let request = first_request(scenario, options, &observer, Ending::Finish)?;
     std::fs::create_dir_all(&options.dir).with_context(|| format!("creating {}", options.dir.display()))?;
-    let (simulator, mut connection) = Simulator::start(&options.dir, Ending::Finish)?;
+    let (simulator, mut connection) = Simulator::start(options, Ending::Finish)?;
     let last = exchange(&mut connection, &request, options.cancel.cancelled(), &observer).await;
     drop(connection);
     let status = simulator.wait().await.context("waiting for the simulator")?;
@@ -52,9 +52,9 @@ pub async fn run(scenario: &Scenario, options: &RunOptions, observer: Observer) 
 }
 
 impl Simulator {
-    /// Starts a simulator that logs to `directory`, and returns the connection to its standard input and output.
-    pub fn start(directory: &Path, ending: Ending) -> anyhow::Result<(Self, UnixStream)> {
-        let log = directory.join(LOG);
+    /// Starts a simulator that logs to the run's directory, and returns the connection to its standard input and output.
+    pub fn start(options: &RunOptions, ending: Ending) -> anyhow::Result<(Self, UnixStream)> {
+        let log = options.dir.join(LOG);
         let (ours, theirs) = BlockingStream::pair().context("creating a socket for the simulator")?;
         let theirs = OwnedFd::from(theirs);
         let mut watchdog = Watchdog::start(Guarded::Tool).context("starting a watchdog")?;
@@ -62,6 +62,7 @@ impl Simulator {
         // In its own group, the simulator gets no Ctrl-C. This process decides whether to cancel the run or to abandon it.
         watchdog.prepare(&mut command);
         let child = Command::from(command)
+            .args(options.client.files.is_some().then_some(BRIDGED_ARGUMENT))
             .stdin(theirs.try_clone().context("creating a socket for the simulator")?)
             .stdout(theirs)
             .stderr(File::create(&log).with_context(|| format!("creating {}", log.display()))?)
@@ -101,7 +102,7 @@ pub(super) fn first_request(
     let RunOptions {
         backend: _,
         cancel: _,
-        client: _,
+        client,
         application_driver: _,
         seed,
         timing,
@@ -120,6 +121,7 @@ pub(super) fn first_request(
         dir: here.join(dir),
         process_images: *process_images,
         program_directory: here.join(program_directory.as_deref().unwrap_or(&here)),
+        client: client.clone(),
         wants_views: observer.view.is_some(),
         ending,
     };

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_cluster::{Cluster, Programs, refuse_other_clusters, write_private};
-use squall_server::flags::ClientFlags;
+use squall_cluster::{Cluster, refuse_other_clusters, write_private};
+use squall_server::flags::{ClientAccess, ClientFlags};
 
 use super::arm_state::ArmState;
 
@@ -17,59 +17,74 @@ use super::arm_state::ArmState;
 const MAX_BYTES: u64 = 512 << 20;
 const MAX_FILES: usize = 50_000;
 
+/// The directory of all workspaces, within that of the cluster.
+pub const WORKSPACES: &str = "clients";
+
 /// The files that the programs of one arm share.
-pub struct Workspace(ClientFlags);
+pub struct Workspace {
+    /// In a branched run, this path is relative, so that each copy of a checkpoint finds its own files.
+    base: PathBuf,
+    /// The user's working directory.
+    dir: PathBuf,
+    /// The address in the kubeconfig.
+    listen: SocketAddr,
+    server: SocketAddr,
+    access: ClientAccess,
+}
 
 impl Workspace {
     pub fn create(cluster: &Cluster, state: &ArmState) -> anyhow::Result<Self> {
         let options = &state.runner.client_options;
-        let base = cluster.dir().canonicalize()?.join("clients").join(&state.name);
-        let (dir, copy, home) = (state.runner.dir.canonicalize()?, base.join("files"), base.join("home"));
+        let (base, dir) = (cluster.dir().join(WORKSPACES).join(&state.name), state.runner.dir.canonicalize()?);
+        let home = base.join("home");
         fs::create_dir_all(home.join(".kube")).with_context(|| format!("creating {}", home.display()))?;
-        copy_directory(options.files.as_ref().unwrap_or(&dir), &copy)?;
+        copy_directory(options.files.as_ref().unwrap_or(&dir), &base.canonicalize()?.join("files"))?;
         let admin = Kubeconfig::read(&cluster.client_kubeconfig(state.slot)?)?;
         let server: SocketAddr = admin.server()?.trim_start_matches("https://").parse()?;
-        // The server's certificate is valid for any port of its address, which belongs to this cluster alone.
-        let listen = TcpListener::bind((server.ip(), 0))?.local_addr()?;
-        let endpoints = vec![format!("https://{listen}")];
+        let endpoints = vec![format!("https://{server}")];
         let entry = ClusterEntry { endpoints, namespace: state.namespace.clone(), ..admin.current()? };
         write_private(&home.join(ClientFlags::KUBECONFIG), Kubeconfig::of(&entry).to_text().as_bytes())?;
-        Ok(Self(ClientFlags { dir, copy, home, listen, server, access: options.access.clone(), args: Vec::new() }))
+        Ok(Self { base, dir, listen: server, server, access: options.access.clone() })
     }
 
-    /// Returns the binary and the arguments that run a program.
-    pub fn command(&self, args: &[String]) -> anyhow::Result<(PathBuf, Vec<String>)> {
-        self.check_kubeconfig()?;
-        if self.0.access.no_sandbox {
-            refuse_other_clusters(args, &self.0.dir)?;
+    /// Returns the flags that run a program.
+    pub fn prepare(&mut self, args: &[String]) -> anyhow::Result<ClientFlags> {
+        let kubeconfig = self.kubeconfig()?;
+        if self.access.no_sandbox {
+            refuse_other_clusters(args, &self.dir)?;
         }
-        let (binary, role) = match Programs::find()? {
-            Programs::Folder(dir) => (dir.join("kubelet-sim"), ["client"].as_slice()),
-            Programs::One(file) => (file, ["kubelet-sim", "client"].as_slice()),
-        };
-        let flags = ClientFlags { args: args.to_vec(), ..self.0.clone() }.to_args();
-        let words = flags.into_iter().map(|word| word.to_string_lossy().into_owned());
-        Ok((binary, role.iter().map(|word| (*word).to_owned()).chain(words).collect()))
+        if self.access.no_sandbox || self.access.allow_network {
+            // On the machine's own network, each program needs a free port. The certificate is valid for any.
+            let listen = TcpListener::bind((self.server.ip(), 0))?.local_addr()?;
+            let text = squall_server::files::utf8(&kubeconfig)?.replace(&self.listen.to_string(), &listen.to_string());
+            write_private(&kubeconfig, text.as_bytes())?;
+            self.listen = listen;
+        }
+        let base = self.base.canonicalize()?;
+        Ok(ClientFlags {
+            dir: self.dir.clone(),
+            copy: base.join("files"),
+            home: base.join("home"),
+            listen: self.listen,
+            server: self.server,
+            bridge: None,
+            access: self.access.clone(),
+            args: args.to_vec(),
+        })
     }
 
-    /// Returns the user's variables that the binary of [`Self::command`] needs: it hides the home directory, and passes on
-    /// the allowed variables.
-    pub fn environment(&self) -> Vec<(String, String)> {
-        let names = self.0.access.allow_env.iter().map(String::as_str).chain(["HOME"]);
-        names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?))).collect()
-    }
-
-    /// Fails if the kubeconfig no longer leads to this cluster.
-    pub fn check_kubeconfig(&self) -> anyhow::Result<()> {
-        let path = self.0.home.join(ClientFlags::KUBECONFIG);
-        // The program may have left a link or a FIFO here.
-        let kubeconfig = path.symlink_metadata().is_ok_and(|it| it.is_file()).then(|| Kubeconfig::read(&path).ok());
+    /// Returns the path of the kubeconfig. Fails if that no longer leads to this cluster.
+    pub fn kubeconfig(&self) -> anyhow::Result<PathBuf> {
+        let path = self.base.canonicalize()?.join("home").join(ClientFlags::KUBECONFIG);
+        // The program may have left a FIFO here, or a link anywhere on the way.
+        let is_plain = path.canonicalize().is_ok_and(|resolved| resolved == path && path.is_file());
+        let kubeconfig = is_plain.then(|| Kubeconfig::read(&path).ok());
         let server = kubeconfig.as_ref().and_then(|read| read.as_ref()?.server().ok()).unwrap_or("no server");
         ensure!(
-            server == format!("https://{}", self.0.listen),
+            server == format!("https://{}", self.listen),
             "the program has changed its kubeconfig, which now names {server}; make it use the current context"
         );
-        Ok(())
+        Ok(path)
     }
 }
 
@@ -77,14 +92,18 @@ impl Workspace {
 /// `CACHEDIR.TAG`, and any directory that contains `to`. If `from` is the home directory, leaves out its hidden entries.
 pub fn copy_directory(from: &Path, to: &Path) -> anyhow::Result<()> {
     let home = std::env::home_dir().and_then(|home| home.canonicalize().ok());
-    let is_left_out = |path: &Path| {
+    copy_except(from, to, |path| {
         let is_hidden = path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b"."));
         home.as_deref() == Some(path)
             || (is_hidden && home.as_deref() == path.parent())
             || path.ends_with(".squall")
             || to.starts_with(path)
             || path.join("CACHEDIR.TAG").exists()
-    };
+    })
+}
+
+/// Copies links, directories, and files with their modification times.
+pub fn copy_except(from: &Path, to: &Path, is_left_out: impl Fn(&Path) -> bool) -> anyhow::Result<()> {
     let (mut pending, mut files, mut bytes) = (vec![(from.to_owned(), to.to_owned())], 0, 0);
     while let Some((source, target)) = pending.pop() {
         let mut copy = || -> anyhow::Result<()> {
@@ -101,6 +120,7 @@ pub fn copy_directory(from: &Path, to: &Path) -> anyhow::Result<()> {
                 symlink(source.read_link()?, &target)?;
             } else if metadata.is_file() && bytes <= MAX_BYTES {
                 fs::copy(&source, &target)?;
+                fs::File::open(&target)?.set_modified(metadata.modified()?)?;
             }
             Ok(())
         };

@@ -17,6 +17,9 @@ use crate::tap::{Action, FaultRule, Position, Tap, TapEntry, Target};
 /// The group of commands and programs.
 pub const ADMINS: &str = "system:masters";
 
+/// The HTTP status of a write that has created its object.
+const CREATED: i32 = 201;
+
 /// A write that has succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Write {
@@ -32,6 +35,9 @@ pub struct Write {
     pub writer: Writer,
     /// The kind and the name of the object, such as `replicaset/web-5d8f`.
     pub object: String,
+    /// Whether it has created the object, as a patch can too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub created: bool,
     /// The object's `spec.replicas` afterwards.
     pub replicas: Option<i64>,
 }
@@ -84,6 +90,7 @@ pub fn list(entries: &[TapEntry], arm: &str, start: Instant) -> Vec<Write> {
             position: Position { number, ..position },
             writer,
             object: format!("{}/{name}", call.kind.to_lowercase()),
+            created: step.code == CREATED,
             replicas: serde_json::from_slice::<Value>(json).ok().and_then(|object| {
                 // A Scale omits 0.
                 object["spec"]["replicas"].as_i64().or((call.subresource == "scale").then_some(0))

@@ -62,6 +62,7 @@ pub use observation::Observation;
 pub use prospect::Prospect;
 #[cfg(test)]
 pub(crate) use read::ScenarioFile;
+pub use real_programs::real_pod;
 pub use squall_checkers::load::{Connections, Protocol, Status};
 pub use step::{
     Application, Apply, Await, Barrier, Ctl, Exit, Expectation, Heal, Objects, Recording, Resume, Run, Sleep,
@@ -249,6 +250,13 @@ impl Scenario {
         real_programs::find(self).or_else(|| lacks_proxy.then(|| "it breaks links without the link proxy".to_owned()))
     }
 
+    /// Like [`Self::needs_processes`], for a scenario with the link proxy in a simulation that the programs of its clients
+    /// can join.
+    #[must_use]
+    pub fn needs_processes_beside_clients(&self) -> Option<String> {
+        real_programs::find_beside_clients(self)
+    }
+
     /// Returns the scenario for a cluster without the link proxy, in which the members apply link faults themselves.
     pub fn without_link_proxy(mut self) -> Result<Self, String> {
         self.cluster.links = false;
@@ -280,7 +288,7 @@ impl Scenario {
             Fault::Kill(_) => {
                 !fault.is_on_pods() && fault.victims().into_iter().all(|it| may_kill(it) && it.lone_runtime().is_none())
             }
-            Fault::Terminate(_) => fault.is_on_client(),
+            Fault::Terminate(_) | Fault::Cancel(_) => fault.is_on_client(),
             other => matches!(other, Fault::LoseResponse(_)),
         };
         config.links || config.checkers > 0 || !self.faults().all(|(_, step)| is_simple(&step.fault))

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde_json::Value;
+use squall_api::core::v1::Pod;
 use squall_api::manifest;
 
 use super::{Arm, Images, Scenario, Step};
@@ -13,9 +14,15 @@ const PROCESS_IMAGE: &str = "process:";
 /// Describes the first real program that a scenario runs, if any.
 pub fn find(scenario: &Scenario) -> Option<String> {
     let mut steps = scenario.arms.iter().flat_map(Arm::all_steps);
+    steps.find(|step| matches!(step, Step::Program(_))).map(describe).or_else(|| find_beside_clients(scenario))
+}
+
+/// Like [`find`], but leaves out the programs of `client` steps, which can be bridged into a simulation.
+pub fn find_beside_clients(scenario: &Scenario) -> Option<String> {
+    let mut steps = scenario.arms.iter().flat_map(Arm::all_steps);
     let in_step = steps.find_map(|step| {
         let runs_program = match step {
-            Step::Run(_) | Step::Program(_) => true,
+            Step::Run(_) => true,
             Step::Apply(apply) => serde_json::to_string(&apply.objects).is_ok_and(|text| has_process_image(&text)),
             Step::Ctl(ctl) => {
                 let is_image = |arg: &String| arg.split('=').any(|part| part.starts_with(PROCESS_IMAGE));
@@ -24,9 +31,21 @@ pub fn find(scenario: &Scenario) -> Option<String> {
             }
             _ => false,
         };
-        runs_program.then(|| format!("the step \"{step}\" runs a real program"))
+        runs_program.then(|| describe(step))
     });
     in_step.or_else(|| in_catalog(scenario))
+}
+
+/// Describes the real program that an image of a pod names, if any.
+#[must_use]
+pub fn real_pod(pod: &Pod) -> Option<String> {
+    let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+    let image = &containers.find(|container| container.image.starts_with(PROCESS_IMAGE))?.image;
+    Some(format!("the image {image} runs a real program"))
+}
+
+fn describe(step: &Step) -> String {
+    format!("the step \"{step}\" runs a real program")
 }
 
 fn in_catalog(scenario: &Scenario) -> Option<String> {

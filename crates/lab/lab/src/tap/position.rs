@@ -7,6 +7,7 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use squall_api::names::SUFFIX_ALPHABET;
 use squall_server::faults::taps::{Call, Stage, Step};
 use squall_server::identity::NODES;
 
@@ -73,7 +74,7 @@ impl Position {
         let mut position = Self::of(step)?;
         // The names of these kinds are random, or contain a hash of something that may contain a time.
         if matches!(call.kind.as_str(), "Pod" | "EndpointSlice" | "ReplicaSet" | "ControllerRevision") {
-            position.name.clear();
+            position.name = without_generated_end(step.objects.first().map_or(&call.name, |object| &object.name));
         }
         Some(position)
     }
@@ -91,6 +92,16 @@ pub(super) fn name_matches(pattern: &str, name: &str) -> bool {
         Some(prefix) => name.starts_with(prefix),
         None => pattern.is_empty() || pattern == name,
     }
+}
+
+/// Replaces the hash and the random suffix at the end of a name by `?`. What remains is the name of the workload.
+fn without_generated_end(name: &str) -> String {
+    let is_generated = |part: &str| part.len() >= 5 && part.bytes().all(|letter| SUFFIX_ALPHABET.contains(&letter));
+    let mut start = name;
+    while let Some((rest, _)) = start.rsplit_once('-').filter(|(_, end)| is_generated(end)) {
+        start = rest;
+    }
+    if start == name { name.to_owned() } else { format!("{start}-?") }
 }
 
 /// Returns the `generateName` of an object in JSON.
@@ -199,6 +210,21 @@ mod tests {
         }
         for text in ["", "POST", "SEND pods", "POST pods #0", "POST pods #x", "POST pods a b"] {
             assert!(text.parse::<Position>().is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn write_is_known_by_the_name_of_its_workload() {
+        for (name, expected) in [
+            ("web-5f6c788d68-x7k2p", "web-?"),
+            ("web-5f6c788d68", "web-?"),
+            ("web-api-x7k2p", "web-api-?"),
+            ("httpd-x7k2p", "httpd-?"),
+            ("db-0", "db-0"),
+            ("web-check", "web-check"),
+            ("", ""),
+        ] {
+            assert_eq!(without_generated_end(name), expected);
         }
     }
 

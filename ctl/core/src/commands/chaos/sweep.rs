@@ -1,6 +1,7 @@
 //! `squall chaos sweep`: runs all cells of a sweep and draws their map, or repeats one cell.
 
 use std::collections::BTreeSet;
+use std::future::ready;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -12,9 +13,9 @@ use squall_sweep::cell::Finding;
 use squall_sweep::map::{self, Map};
 use squall_sweep::mark::Mark;
 use squall_sweep::plan::{self, Plan, QUICK_SAMPLE, Strike};
+use squall_sweep::row::ClientKind;
 use squall_ui::RecordedLoad;
 
-use super::batch::select_shard;
 use super::job::{JOURNAL, Log, keep, print_note};
 use super::outputs::{self, Results};
 use super::sweeper::{CellRun, Sweeper};
@@ -43,7 +44,7 @@ pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
         let (update, strikes) =
             map.find(id).map_err(|problem| usage_error(Failure::error(format!("invalid cell {id:?}: {problem}"))))?;
         line_error(&format!("running {id}"));
-        let run = interruption.run(Box::pin(sweeper.run_cell(update, &strikes))).await;
+        let run = interruption.run(Box::pin(sweeper.run_cell(update, &strikes, sweeper.capacity.admit().await))).await;
         sweeper.close().await;
         let run = match run {
             Ok(run) => run,
@@ -89,21 +90,34 @@ async fn fill(map: &mut Map, plan: &Plan, sweeper: &Sweeper, args: &SweepArgs, s
     let (rows, seed) = (&sweeper.rows, sweeper.options.seed);
     let sample = args.sample.map_or(plan.size(), |count| count.get().min(plan.size()));
     map.left_out_by.extend((sample < plan.size()).then(|| format!("a sample of {sample}")));
-    let wanted = select_shard(0..sample, args.shard).map_err(usage_error)?.count();
-    let cells = select_shard(plan.shuffled(seed).take(sample), args.shard)?;
+    // The shards of a program may differ in a step of the controllers, which would change the whole random order.
+    let key = |index: usize, strikes: &[Strike]| match sweeper.client {
+        ClientKind::Commands => index,
+        ClientKind::Program => strikes.iter().map(|strike| strike.step * rows.len() + strike.fault).sum(),
+    };
+    let is_own = |(index, (_, strikes)): &(usize, (usize, Vec<Strike>))| {
+        args.shard.is_none_or(|shard| shard.contains(key(*index, strikes) as u64))
+    };
+    let cells = || plan.shuffled(seed).take(sample).enumerate().filter(is_own).map(|(_, cell)| cell);
+    let wanted = cells().count();
+    if wanted == 0 {
+        return Err(usage_error(Failure::error("this shard is empty: there are too few cells for so many shards")));
+    }
+    sweeper.install(cells()).await;
     let limit = args.time_limit.unwrap_or(Duration::MAX);
     let grids = &map.updates.clone();
-    let runs = stream::iter(cells.take_while(|_| start.elapsed() < limit)).map(|(update, strikes)| async move {
+    let admitted = stream::iter(cells()).then(|cell| async { (cell, sweeper.capacity.admit().await) });
+    let runs = admitted.take_while(|_| ready(start.elapsed() < limit)).map(|((update, strikes), slot)| async move {
         let grid = &grids[update];
         let is_too_late = |it: &Strike| rows[it.fault].fault.is_on_client() && grid.steps[it.step].is_after_client;
         if matches!(strikes.as_slice(), [strike] if is_too_late(strike)) {
             return (update, strikes, (grid.without_faults.after_client(), Vec::new()));
         }
-        let run = sweeper.run_cell(update, &strikes).await;
+        let run = sweeper.run_cell(update, &strikes, slot).await;
         let failed = |error| (Finding::of_error(sweeper.secrets.mask(&format!("{error:#}"))), Vec::new());
         (update, strikes, run.map_or_else(failed, |run| (run.finding, run.record.differences)))
     });
-    let mut runs = pin!(runs.buffer_unordered(sweeper.parallelism));
+    let mut runs = pin!(runs.buffer_unordered(sweeper.capacity.ceiling()));
     let (mut live, first_start) = (Live::new(), Instant::now());
     let (mut done, mut failed) = (0, 0);
     while let Some((update, strikes, (finding, differences))) = runs.next().await {
@@ -133,7 +147,7 @@ async fn measure_usual_losses(map: &mut Map, sweeper: &Sweeper) {
     let rows = faults.into_iter().map(|(update, fault)| (update, &sweeper.rows[fault]));
     let runs = stream::iter(rows.filter(|(_, row)| !row.needs_update()))
         .map(|(update, row)| async move { (update, &row.name, sweeper.loss_without_update(update, row).await) });
-    let mut runs = pin!(runs.buffered(sweeper.parallelism));
+    let mut runs = pin!(runs.buffered(sweeper.capacity.ceiling()));
     while let Some((update, name, loss)) = runs.next().await {
         let grid = &mut map.updates[update];
         match loss {

@@ -19,8 +19,7 @@ use crate::failure::Failure;
 use crate::run_cluster;
 
 /// How long a command may take in virtual time, and a program in real time.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
-const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
+const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Returns the updates. The built-in files must have been unpacked into `files`.
 pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<Vec<Update>, Failure> {
@@ -69,10 +68,9 @@ async fn subject(args: &SweepArgs, global: &Global) -> Result<Subject, Failure> 
         None => Manifests::read(&args.filename)?,
     };
     let install = args.install.as_deref().map(step_of_line).transpose()?;
-    let has_program = install.iter().chain([&command]).any(|step| matches!(step, Step::Program(_)));
     Ok(Subject {
         namespace: namespace.unwrap_or_else(|| manifests.namespace(fallback)).to_owned(),
-        timeout: args.timeout.unwrap_or(if has_program { PROGRAM_TIMEOUT } else { COMMAND_TIMEOUT }),
+        timeout: args.timeout.unwrap_or(TIMEOUT),
         dir: std::env::current_dir().context("finding the working directory")?,
         manifests,
         install,
@@ -80,13 +78,14 @@ async fn subject(args: &SweepArgs, global: &Global) -> Result<Subject, Failure> 
     })
 }
 
-/// Returns the step that runs a command. Squall stands in for kubectl if it knows the command and all of its flags.
+/// Returns the step that runs a command.
 fn step_of(words: &[String]) -> Result<Step, Failure> {
     let parse =
         |args: &[String]| Cli::from_args(["ctl".into()].into_iter().chain(args.iter().map(Into::into)).collect());
     let own = match words {
-        [first, rest @ ..] if first == "squall" || first == "ctl" || (first == "kubectl" && parse(rest).is_ok()) => {
-            rest
+        [first, rest @ ..] if first == "squall" || first == "ctl" => rest,
+        [first, ..] if first == "kubectl" && !is_installed(first) => {
+            return Err(Failure::error("kubectl is not in PATH; install it, or write ctl for Squall's own client"));
         }
         [first, ..] if first.starts_with('-') || Cli::command().find_subcommand(first).is_some() => words,
         _ => return Ok(Step::Program(Program { args: words.to_vec() })),
@@ -96,6 +95,10 @@ fn step_of(words: &[String]) -> Result<Step, Failure> {
         return Err(run_cluster::refusal());
     }
     Ok(Step::Ctl(Ctl { args: own.to_vec(), background: None, exit: Exit::Success }))
+}
+
+fn is_installed(program: &str) -> bool {
+    std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).any(|dir| dir.join(program).is_file())
 }
 
 /// Like [`step_of`], for the value of a flag. A shell runs it if it has more than words and quotes.
@@ -183,15 +186,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_squall_does_not_understand_is_a_program() {
+    fn only_commands_of_squall_are_no_programs() {
         for (line, expected) in [
             ("set image deployment/web web=v2", "ctl set image deployment/web web=v2"),
-            ("kubectl apply -f v2.yaml", "ctl apply -f v2.yaml"),
+            ("ctl apply -f v2.yaml", "ctl apply -f v2.yaml"),
             ("squall apply --typo", "ctl apply --typo"),
-            ("kubectl apply -k prod", "kubectl apply -k prod"),
             ("helm upgrade web ./chart --set a=b", "helm upgrade web ./chart --set a=b"),
             ("./apply -f x", "./apply -f x"),
-            ("kubectl apply -f a && ./check", "sh -c 'kubectl apply -f a && ./check'"),
+            ("./apply -f a && ./check", "sh -c './apply -f a && ./check'"),
             ("TAG=v1 ./deploy.sh", "sh -c 'TAG=v1 ./deploy.sh'"),
         ] {
             assert_eq!(step_of_line(line).ok().map(|step| step.to_string()).as_deref(), Some(expected));
@@ -201,7 +203,7 @@ mod tests {
     #[test]
     fn own_command_cannot_name_a_cluster() {
         for flag in ["--kubeconfig prod", "--dir=prod", "--context prod", "--cluster prod", "-s https://127.0.0.1:1"] {
-            for line in [format!("kubectl {flag} delete service web"), format!("delete service web {flag}")] {
+            for line in [format!("ctl {flag} delete service web"), format!("delete service web {flag}")] {
                 assert!(step_of_line(&line).is_err(), "{line}");
             }
         }

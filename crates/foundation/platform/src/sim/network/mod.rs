@@ -9,4 +9,4 @@ mod pipe;
 mod stream;
 
 pub use listener::{Address, Listener, Sharing, connect, reserve};
-pub use stream::Stream;
+pub use stream::{ROUND_TRIP, Stream};

@@ -1,9 +1,12 @@
 //! Runs a user's program, such as a deploy script, as a client of a cluster.
 //!
-//! This process stands for the whole tree of the program. It passes on the output, the exit code and SIGTERM, and the
-//! tree ends when it is killed. It is also the program's only way to the cluster, so a kill takes effect at once, and no
-//! fault of a node affects the program.
+//! This process stands for the whole tree of the program. It passes on the output and the exit code, and the tree ends
+//! when it is killed. SIGTERM goes to the program's process group, and SIGINT starts a [`cancel`]. This process is also
+//! the program's only way to the cluster, so a kill takes effect at once, and no fault of a node affects the program.
 
+mod cancel;
+
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, Write};
@@ -11,25 +14,32 @@ use std::net::SocketAddr;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::{Context, anyhow};
-use rustix::process::{Pid, Signal, getgid, getuid, kill_process_group};
+use rustix::process::{Pid, Signal, getgid, getuid, kill_process, kill_process_group, test_kill_process_group};
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_sandbox::SYSTEM_DIRECTORIES;
 use squall_sandbox::host::namespace_remedy;
 use squall_sandbox::wire::{self, Identity, Isolation, Launch, Network, Request, Root, Volume};
 use squall_server::flags::ClientFlags;
-use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use tokio::io::copy_bidirectional;
+use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::mpsc;
 
 use super::confinement::Confinement;
 use super::supervisor::{Launched, Supervisor};
+use crate::runtime::control::KILLED_EXIT_CODE;
 
 /// The script of the first process in the sandbox. Linux delivers no unhandled signal to that process, so the program
 /// cannot be the first itself. Its exit ends all others, so after SIGTERM it leaves them the time to clean up.
 const INIT: &str = r#"trap 'cancelled=1' TERM; "$@"; code=$?
-while [ -n "$cancelled" ] && kill -0 -1 2>/dev/null; do sleep 0.05; done; exit $code"#;
+while [ -n "$cancelled" ] && kill -0 -1 2>/dev/null; do sleep 0.1; done; exit $code"#;
+/// The home directory in the sandbox. Its path outside differs between the copies of a checkpoint.
+const HOME: &str = "/squall-home";
+/// How often to check whether a signalled program has left any process.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The variables that every program gets.
 const HARMLESS_VARIABLES: [&str; 5] = ["PATH", "LANG", "LC_ALL", "TZ", "USER"];
 /// The files that a program needs to resolve host names.
@@ -48,7 +58,7 @@ pub fn run_client(flags: &ClientFlags) -> anyhow::Result<u8> {
 }
 
 async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
-    let mut terminate = signal(SignalKind::terminate())?;
+    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
     let (_supervisor, listener, Launched { mut child, streams, .. }) = match flags.access.no_sandbox {
         true => start_unconfined(flags)?,
         false => start_confined(flags).map_err(|error| {
@@ -57,14 +67,26 @@ async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
         })?,
     };
     let group = Pid::from_raw(child.pid).context("the program has no PID")?;
+    let is_signalled = Cell::new(false);
     let exit = async {
-        loop {
-            tokio::select! {
-                code = child.wait() => return code,
-                // This fails only if the program has just exited.
-                _ = terminate.recv() => kill_process_group(group, Signal::TERM).ok(),
-            };
+        let code = child.wait().await;
+        while is_signalled.get() && test_kill_process_group(group).is_ok() {
+            tokio::time::sleep(POLL_INTERVAL).await;
         }
+        code
+    };
+    let terminations = async {
+        while terminate.recv().await.is_some() {
+            is_signalled.set(true);
+            // This fails only if the program has just exited.
+            kill_process_group(group, Signal::TERM).ok();
+        }
+        std::future::pending().await
+    };
+    let cancellation = async {
+        interrupt.recv().await;
+        is_signalled.set(true);
+        cancel::cancel(step_shell(flags, group).await?).await
     };
     let (sender, chunks) = mpsc::channel(1);
     let relay = async move { streams.relay(mpsc::channel(1).1, &sender, exit).await };
@@ -73,7 +95,22 @@ async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
             logged.context("writing the output")?;
             Ok(u8::try_from(code).unwrap_or(u8::MAX))
         }
-        error = forward(listener, flags.server) => Err(error).context("accepting a connection"),
+        error = forward(listener, flags) => Err(error).context("accepting a connection"),
+        cancelled = cancellation => cancelled.context("cancelling the program").and(Ok(KILLED_EXIT_CODE.try_into()?)),
+        never = terminations => never,
+    }
+}
+
+/// Returns the shell that a cancellation signals, if the command is one. `first` is the process that was launched.
+async fn step_shell(flags: &ClientFlags, first: Pid) -> io::Result<Option<Pid>> {
+    match (cancel::is_shell(&flags.args), flags.access.no_sandbox) {
+        (false, _) => Ok(None),
+        (true, true) => Ok(Some(first)),
+        (true, false) => {
+            // `INIT` now outlives the shell. This fails only if it has just exited.
+            kill_process(first, Signal::TERM).ok();
+            cancel::first_child(first).await.map(Some)
+        }
     }
 }
 
@@ -109,7 +146,8 @@ fn start_confined(flags: &ClientFlags) -> anyhow::Result<(Supervisor, TcpListene
 fn launch(flags: &ClientFlags, args: Vec<String>, dir: &Path, isolation: Isolation) -> Launch {
     let names = HARMLESS_VARIABLES.into_iter().chain(flags.access.allow_env.iter().map(String::as_str));
     let inherited = names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?)));
-    let own = [("HOME", flags.home.clone()), ("KUBECONFIG", flags.home.join(ClientFlags::KUBECONFIG))];
+    let home = if flags.access.no_sandbox { &flags.home } else { Path::new(HOME) };
+    let own = [("HOME", home.to_owned()), ("KUBECONFIG", home.join(ClientFlags::KUBECONFIG))];
     // A later value replaces an earlier one.
     let environment = inherited.chain(own.map(|(name, path)| (name.to_owned(), path.display().to_string()))).collect();
     Launch { args, environment, dir: dir.to_owned(), is_terminal: false, has_input: false, isolation }
@@ -132,7 +170,7 @@ fn root(flags: &ClientFlags, network: Network) -> Root {
         RESOLVER_FILES.into_iter().map(PathBuf::from).filter(|file| network == Network::Host && file.exists());
     let hosts = ("/etc/hosts".to_owned(), "127.0.0.1 localhost\n".to_owned());
     Root {
-        volumes: allowed.chain([volume(&flags.copy, &flags.dir), volume(&flags.home, &flags.home)]).collect(),
+        volumes: allowed.chain([volume(&flags.copy, &flags.dir), volume(&flags.home, Path::new(HOME))]).collect(),
         host_paths: resolver.chain(programs()).collect(),
         hidden: std::env::home_dir().into_iter().filter(|home| is_system(home)).collect(),
         texts: Vec::from_iter((network == Network::Sandbox).then_some(hosts)),
@@ -172,17 +210,22 @@ fn listen(socket: TcpSocket, address: SocketAddr) -> anyhow::Result<TcpListener>
 }
 
 /// Forwards each connection to the server, until accepting one fails.
-async fn forward(listener: TcpListener, server: SocketAddr) -> io::Error {
+async fn forward(listener: TcpListener, flags: &ClientFlags) -> io::Error {
     loop {
         let mut inbound = match listener.accept().await {
             Ok((inbound, _)) => inbound,
             Err(error) => return error,
         };
+        let (server, bridge) = (flags.server, flags.bridge.clone());
         tokio::spawn(async move {
             let relay = async {
+                inbound.set_nodelay(true)?;
+                if let Some(path) = bridge {
+                    return copy_bidirectional(&mut inbound, &mut UnixStream::connect(path).await?).await;
+                }
                 let mut outbound = TcpStream::connect(server).await?;
-                inbound.set_nodelay(true).and_then(|()| outbound.set_nodelay(true))?;
-                tokio::io::copy_bidirectional(&mut inbound, &mut outbound).await
+                outbound.set_nodelay(true)?;
+                copy_bidirectional(&mut inbound, &mut outbound).await
             };
             // The program sees the failure as a closed connection, and reports it itself.
             drop(relay.await);
