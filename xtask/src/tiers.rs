@@ -6,7 +6,7 @@ use crate::plan::{Plan, Priority, Stage, Step};
 use crate::suites::{self, Budget, CARGO_TEST, Suite};
 use crate::{comparisons, lints};
 
-const SHORT: Budget = Budget(60);
+const SHORT: Budget = Budget(20);
 const NIGHTLY: Budget = Budget(3600);
 /// This test waits for 30 minutes.
 const SLOWEST_TEST: &str = "lesson_works_at_any_pace";

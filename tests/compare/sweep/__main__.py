@@ -72,11 +72,12 @@ def memory_kib(pid: str) -> int:
 
 
 def sweep(squall: Path, flags: str, update: str = "chapter", *, measure_memory: bool = False) -> Sweep:
-    """Sweep one of the updates."""
-    command = [str(squall), "chaos", "sweep", "-o", "json", *shlex.split(f"{flags} {UPDATES[update]}")]
+    """Sweep one of the updates, or else the one with these arguments in the working directory."""
+    command = [str(squall), "chaos", "sweep", "-o", "json", *shlex.split(f"{flags} {UPDATES.get(update, update)}")]
+    directory = Path(__file__).parent if update in UPDATES else None
     start, peak = time.monotonic(), 0
     with tempfile.TemporaryFile("w+") as output, tempfile.TemporaryFile("w+") as log:
-        process = subprocess.Popen(command, cwd=Path(__file__).parent, stdout=output, stderr=log)
+        process = subprocess.Popen(command, cwd=directory, stdout=output, stderr=log)
         while measure_memory and process.poll() is None:
             peak = max(peak, memory_kib(str(process.pid)))
             time.sleep(0.25)
@@ -88,16 +89,20 @@ def sweep(squall: Path, flags: str, update: str = "chapter", *, measure_memory: 
     return Sweep(cells, time.monotonic() - start, peak / 1024)
 
 
-def backends(squall: Path, count: int, seed: int) -> bool:
+def backends(squall: Path, count: int, seed: int, update: str = "chapter") -> bool:
     """Run the same cells in the simulation and on real processes."""
+
+    def end(cell: dict[str, Any]) -> str:
+        return str(cell.get("secondRun", {}).get("result", cell["outcome"]))
+
     flags = f"--sample {count} --seed {seed}"
-    simulated, real = sweep(squall, flags), sweep(squall, f"{flags} --backend processes")
+    simulated, real = sweep(squall, flags, update), sweep(squall, f"{flags} --backend processes", update)
     same = 0
     for name, cell in real.cells.items():
-        outcomes = {cell["outcome"], simulated.cells[name]["outcome"]}
-        same += len(outcomes) == 1 or outcomes == set(HARMLESS)
-        if len(outcomes) > 1:
-            print(f"{name}: simulated {simulated.cells[name]['outcome']}, real {cell['outcome']} {cell['detail']}")
+        other = end(simulated.cells[name]) if name in simulated.cells else "nothing"
+        same += end(cell) == other or {end(cell), other} == set(HARMLESS)
+        if end(cell) != other:
+            print(f"{name}: simulated {other}, real {end(cell)} {cell['detail']}")
     print(f"{same} of {count} agree; {simulated.seconds:.0f} s simulated, {real.seconds:.0f} s on processes")
     return same == count
 
@@ -167,14 +172,17 @@ def cost(squall: Path, earlier: Path) -> bool:
 
 def main() -> int:
     """Run the measurement that the command line names."""
-    commands = {command.__name__: command for command in (backends, memory, mutants, pairs)}
+    commands = {command.__name__: command for command in (memory, mutants, pairs)}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("squall", type=Path, help="the binary; for mutants, that of ./check")
-    parser.add_argument("command", choices=[*commands, "cost"])
+    parser.add_argument("command", choices=["backends", *commands, "cost"])
     parser.add_argument("--earlier", type=Path, help="for cost, the binary to compare with")
     parser.add_argument("--count", type=int, default=30, help="the number of cells")
     parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--update", default="chapter", help="for backends, the arguments of another sweep")
     args = parser.parse_args()
+    if args.command == "backends":
+        return 0 if backends(args.squall.resolve(), args.count, args.seed, args.update) else 1
     if args.command == "cost":
         return 0 if cost(args.squall.resolve(), (args.earlier or parser.error("cost needs --earlier")).resolve()) else 1
     return 0 if commands[args.command](args.squall.resolve(), args.count, args.seed) else 1

@@ -55,6 +55,7 @@ async fn expectation_outlasts_its_evidence_and_merge_needs_every_shard() {
 }
 
 #[tokio::test]
+#[cfg_attr(not(feature = "portable"), ignore = "run ./check suites scenarios")]
 async fn link_and_leader_scenarios_pass() {
     let _serial = SERIAL.lock().await;
     let runs = Workdir::new().simulate(&format!("chaos run {}", LINK_AND_LEADER_SCENARIOS.join(" "))).await;

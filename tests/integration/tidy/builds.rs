@@ -1,7 +1,10 @@
 //! Checks what keeps the builds short. `CONTRIBUTING.md` describes the conventions.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::process::Command;
+
+use squall_tests::modules::files_with_extension;
 
 use crate::root;
 
@@ -50,4 +53,25 @@ fn plain_cargo_needs_no_shell_and_no_particular_line_ends() {
     let read = |path: &str| std::fs::read_to_string(root().join(path)).unwrap();
     assert!(!read(".cargo/config.toml").contains("wrapper"));
     assert!(read(".gitattributes").lines().any(|line| line == "* text=auto eol=lf"));
+}
+
+/// Starting `rustdoc` costs more than a second for each crate, so crates without examples turn it off.
+#[test]
+fn examples_in_documentation_are_tested() {
+    let has_example = |source: &str| {
+        let comments =
+            source.lines().filter_map(|line| ["/// ", "//! "].iter().find_map(|it| line.trim().strip_prefix(it)));
+        let mut openings = comments.filter_map(|comment| comment.strip_prefix("```")).step_by(2);
+        openings.any(|language| !["text", "yaml"].contains(&language))
+    };
+    let mut cargo = Command::new(env!("CARGO"));
+    let output = cargo.args(["metadata", "--no-deps", "--format-version=1"]).current_dir(root()).output().unwrap();
+    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let targets = metadata["packages"].as_array().unwrap().iter().flat_map(|it| it["targets"].as_array().unwrap());
+    for library in targets.filter(|target| target["kind"][0] == "lib") {
+        let directory = Path::new(library["src_path"].as_str().unwrap()).parent().unwrap();
+        let sources = files_with_extension(directory, "rs");
+        let is_needed = sources.iter().any(|path| has_example(&std::fs::read_to_string(path).unwrap()));
+        assert_eq!(library["doctest"], is_needed, "`doctest` of {}", library["name"]);
+    }
 }

@@ -165,6 +165,9 @@ impl Map {
             let own = &mut self.updates[update];
             own.without_update.extend(grid.without_update);
             let columns = Vec::from_iter(grid.steps.into_iter().map(|step| own.column_of(step)));
+            if columns.len() != own.steps.len() || !columns.iter().copied().eq(0..columns.len()) {
+                self.left_out_by.insert("the controllers took other steps in some shards".to_owned());
+            }
             let known: BTreeSet<Vec<Strike>> = own.cells.iter().map(|cell| cell.strikes.clone()).collect();
             for cell in grid.cells {
                 let moved = |it: &Strike| Some(Strike { step: *columns.get(it.step)?, fault: it.fault });

@@ -1,5 +1,7 @@
 //! Enumerates the cells of a sweep, without ever listing them: there may be millions of pairs.
 
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
+
 use fastrand::Rng;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -54,6 +56,19 @@ pub fn quick(strikes: &[Strike], steps: &[Step], rows: &[Row], seed: u64) -> Vec
     }
     chosen.sort_unstable();
     chosen
+}
+
+/// Returns the number that decides which shard runs a program's cell. The controllers may take a step more or less in
+/// each shard, so their steps count by their writes.
+#[must_use]
+pub fn shard_key(strikes: &[Strike], steps: &[Step], rows: usize) -> u64 {
+    let of_strike = |strike: &Strike| match &steps[strike.step] {
+        Step { by_client: true, .. } => (strike.step * rows + strike.fault) as u64,
+        Step { position, .. } => {
+            BuildHasherDefault::<DefaultHasher>::new().hash_one((position.to_string(), strike.fault))
+        }
+    };
+    strikes.iter().map(of_strike).fold(0, u64::wrapping_add)
 }
 
 impl Plan {

@@ -16,21 +16,22 @@ const MIN_WAIT: Duration = Duration::from_secs(1);
 /// not. `delayed` has the writes of the run with [`WRITE_DELAY`].
 ///
 /// The other writes follow in rounds: the first of each kind for each workload, then the second, and so on.
-pub fn sort(writes: &mut [Write], delayed: &[Write]) {
+///
+/// Returns `false` if the client has made other writes in that run, as when it gives up on slow responses. Its writes then
+/// keep their order.
+#[must_use]
+pub fn sort(writes: &mut [Write], delayed: &[Write]) -> bool {
     let mut order = of_client(delayed);
-    let mut start = Duration::ZERO;
-    // The cached key is computed once for each write, in order.
-    order.sort_by_cached_key(|write| {
-        start = if write.at >= start + WRITE_DELAY { write.at } else { start };
-        (start, write.position.clone())
-    });
+    for parallel in order.chunk_by_mut(|one, next| next.at < one.at + WRITE_DELAY) {
+        parallel.sort_by_key(|write| &write.position);
+    }
     let place = |write: &Write| order.iter().position(|other| other.position == write.position);
-    // A program may have acted otherwise in that run, as when it gives up on slow responses.
     let is_known = of_client(writes).into_iter().all(|write| place(write).is_some());
     writes.sort_by_cached_key(|write| match write.writer {
         Writer::Client => Ok(place(write).filter(|_| is_known)),
         Writer::Controller | Writer::Kubelet => Err((write.position.number, stage(write), write.position.clone())),
     });
+    is_known
 }
 
 /// Returns the place of a write in a round of a rollout.
@@ -98,7 +99,7 @@ mod tests {
             delayed.sort_by_key(|write| write.at);
             let mut writes = [delayed.to_vec(), controllers.map(|it| write(Writer::Controller, it, 0)).into()].concat();
             random.shuffle(&mut writes);
-            sort(&mut writes, &delayed);
+            assert!(sort(&mut writes, &delayed));
             assert_eq!(Vec::from_iter(writes.iter().map(|write| write.position.to_string())), expected, "seed {seed}");
         }
     }
@@ -108,7 +109,7 @@ mod tests {
         let original =
             ["POST secrets c #1", "POST secrets a #1", "POST secrets b #1"].map(|it| write(Writer::Client, it, 0));
         let mut writes = original.clone();
-        sort(&mut writes, &original[..2]);
+        assert!(!sort(&mut writes, &original[..2]));
         assert_eq!(writes, original);
     }
 }

@@ -92,6 +92,8 @@ impl Subject {
             settled,
             expect: Vec::new(),
             timed_for: ClientKind::Commands,
+            has_timeout: true,
+            settle: None,
         }
     }
 }

@@ -7,8 +7,8 @@ use squall_lab::faults::{ApiFault, Fault, LoseResponse};
 use squall_lab::random::with_faults;
 use squall_lab::runner::ADMINS;
 use squall_lab::scenario::{
-    Arm, Await, Barrier, Client, Condition, Expectation, FaultStep, Healing, Load, Recording, Scenario, StartLoad,
-    StartRecording, Step, Trigger,
+    Arm, Await, Barrier, Client, Condition, Drain, Expectation, FaultStep, Healing, Load, Recording, Scenario,
+    StartLoad, StartRecording, Step, Trigger,
 };
 use squall_lab::tap::Position;
 
@@ -40,6 +40,10 @@ pub struct Update {
     pub expect: Vec<Expectation>,
     /// What the durations suit.
     pub timed_for: ClientKind,
+    /// Whether the time limits of the clients are the user's `--timeout`, which no timing changes.
+    pub has_timeout: bool,
+    /// How long the workloads may take to settle after the update, if not as long as in the setup.
+    pub settle: Option<Duration>,
 }
 
 /// Which cluster a run gets.
@@ -78,7 +82,8 @@ impl Update {
         let (name, expect) = (arm.name.clone(), std::mem::take(&mut arm.expect));
         let setup = Scenario { faults_may_miss: true, arms: vec![arm], ..scenario.clone() };
         let client = Client { optional: true, repair: steps.clone(), ..Client::new(steps, within) };
-        Ok(Self { name, setup, client, settled: Condition::Settled, expect, timed_for: ClientKind::Commands })
+        let (settled, timed_for) = (Condition::Settled, ClientKind::Commands);
+        Ok(Self { name, setup, client, settled, expect, timed_for, has_timeout: false, settle: None })
     }
 
     /// Returns what runs the update.
@@ -90,15 +95,21 @@ impl Update {
 
     /// Stretches the time limits of the waits for the cluster, so that they suit the timing for this kind of client.
     pub fn set_timing(&mut self, client: ClientKind) {
-        let Self { setup: Scenario { limit, settle, arms, .. }, client: Client { steps, repair, .. }, expect, .. } =
-            self;
+        let (Scenario { limit, settle, arms, .. }, Client { steps, repair, within, .. }) =
+            (&mut self.setup, &mut self.client);
         let mut limits = vec![limit, settle];
-        limits.extend(expect.iter_mut().map(|expected| &mut expected.within));
+        limits.extend(self.expect.iter_mut().map(|expected| &mut expected.within));
+        limits.extend((!self.has_timeout).then_some(within));
         let mut pending = Vec::from_iter(arms.iter_mut().flat_map(|arm| &mut arm.steps).chain(steps).chain(repair));
         while let Some(step) = pending.pop() {
             match step {
-                Step::Await(Await { within, .. }) | Step::Load(StartLoad { within, .. }) => limits.push(within),
-                Step::Client(client) => pending.extend(&mut client.steps),
+                Step::Await(Await { within, .. })
+                | Step::Load(StartLoad { within, .. })
+                | Step::Drain(Drain { within, .. }) => limits.push(within),
+                Step::Client(Client { steps, within, .. }) if !self.has_timeout => {
+                    limits.push(within);
+                    pending.extend(steps);
+                }
                 _ => {}
             }
         }
@@ -179,7 +190,8 @@ impl Update {
 
     fn stages(&self, steps: Vec<Step>, size: Size) -> Stages {
         let (mut setup, mut whole) = (self.setup.clone(), self.setup.clone());
-        let (condition, within) = (self.settled.clone(), setup.settle);
+        whole.settle = self.settle.unwrap_or(setup.settle);
+        let (condition, within) = (self.settled.clone(), whole.settle);
         // The client may use its time twice. Each further step has its own limit too.
         whole.limit = [whole.limit, self.client.within, self.client.within, within]
             .into_iter()

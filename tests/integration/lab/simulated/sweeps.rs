@@ -67,7 +67,7 @@ async fn manifests_are_swept_unless_the_update_fails_by_itself() {
     let workdir = Workdir::new();
     let manifest = include_str!("../../../../examples/careful/deployment.yaml");
     std::fs::write(workdir.path().join("app.yaml"), manifest).unwrap();
-    let update = "-f app.yaml --sample 2 -- kubectl set image deployment/kubia nodejs=luksa/kubia:v2";
+    let update = "-f app.yaml --sample 2 -- ctl set image deployment/kubia nodejs=luksa/kubia:v2";
     for (flags, code, expected) in [("--fault kill-node", 3, "lostRequests"), ("--mutant no-floor", 1, "violation")] {
         let map = run(&workdir, "sweep", &format!("{flags} {update}"), code).await;
         assert_eq!(outcomes(&map["updates"][0]), [expected; 2]);

@@ -20,7 +20,10 @@ const MIN_FREE_BYTES: u64 = 512 << 20;
 pub struct Capacity {
     /// So many runs start without a look at the machine.
     floor: usize,
-    ceiling: Cell<usize>,
+    ceiling: usize,
+    /// Halves when a run falls behind, and then rises to the ceiling again, by one for each run that has kept up.
+    limit: Cell<usize>,
+    halvings: Cell<usize>,
     running: Cell<usize>,
     /// Held by the run that starts next.
     turn: Mutex<()>,
@@ -29,52 +32,58 @@ pub struct Capacity {
 /// The permission for one run.
 pub struct Slot<'a> {
     capacity: &'a Capacity,
-    /// The ceiling when the run started.
-    ceiling: usize,
+    /// How often the limit had halved when the run started.
+    halvings: usize,
 }
 
 impl Capacity {
     /// Allows `floor` runs at once, and up to `ceiling` while the machine has room.
     #[must_use]
     pub fn new(floor: usize, ceiling: usize) -> Self {
-        Self { floor, ceiling: Cell::new(ceiling), running: Cell::new(0), turn: Mutex::new(()) }
+        let [limit, halvings, running] = [ceiling, 0, 0].map(Cell::new);
+        Self { floor, ceiling, limit, halvings, running, turn: Mutex::new(()) }
     }
 
     /// Returns the most runs that may go on at once.
     #[must_use]
     pub const fn ceiling(&self) -> usize {
-        self.ceiling.get()
+        self.ceiling
     }
 
     /// Waits until a run may start.
     pub async fn admit(&self) -> Slot<'_> {
         let _turn = self.turn.lock().await;
-        while self.running.get() >= self.floor.min(self.ceiling()) {
-            if has_room().await && self.running.get() < self.ceiling() {
+        while self.running.get() >= self.floor.min(self.limit.get()) {
+            if has_room().await && self.running.get() < self.limit.get() {
                 break;
             }
         }
-        self.running.set(self.running.get() + 1);
-        Slot { capacity: self, ceiling: self.ceiling() }
+        self.running.update(|running| running + 1);
+        Slot { capacity: self, halvings: self.halvings.get() }
     }
 }
 
 impl Slot<'_> {
-    /// Halves the ceiling, once for all runs that have started under it, and waits until this run may start again.
-    /// Returns `None` if the run already had no neighbors.
-    pub async fn with_fewer_neighbors(self) -> Option<Self> {
-        let (capacity, earlier) = (self.capacity, self.ceiling);
-        if capacity.ceiling() == earlier {
-            capacity.ceiling.set((capacity.running.get().min(earlier) / 2).max(1));
+    /// Ends a run that has kept up with the clock.
+    pub fn finish(self) {
+        self.capacity.limit.update(|limit| (limit + 1).min(self.capacity.ceiling));
+    }
+
+    /// Halves the limit, once for all runs that were neighbors, and waits until this run may start again.
+    pub async fn with_fewer_neighbors(self) -> Self {
+        let capacity = self.capacity;
+        if capacity.halvings.get() == self.halvings {
+            capacity.limit.set((capacity.running.get() / 2).max(1));
+            capacity.halvings.set(self.halvings + 1);
         }
         drop(self);
-        if earlier > 1 { Some(capacity.admit().await) } else { None }
+        capacity.admit().await
     }
 }
 
 impl Drop for Slot<'_> {
     fn drop(&mut self) {
-        self.capacity.running.set(self.capacity.running.get() - 1);
+        self.capacity.running.update(|running| running - 1);
     }
 }
 
@@ -105,17 +114,18 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn runs_that_fall_behind_together_halve_the_ceiling_once_and_end_up_alone() {
+    async fn runs_that_fall_behind_together_halve_the_limit_once() {
         let capacity = Capacity::new(8, 64);
         let mut slots = join_all((0..8).map(|_| capacity.admit())).await;
         assert!(capacity.admit().now_or_never().is_none());
         for slot in slots.split_off(1) {
             drop(slot.with_fewer_neighbors().now_or_never());
         }
-        assert_eq!(capacity.ceiling(), 4);
-        let again = slots.remove(0).with_fewer_neighbors().await.unwrap();
-        let alone = again.with_fewer_neighbors().await.unwrap();
-        assert_eq!(capacity.ceiling(), 1);
-        assert!(alone.with_fewer_neighbors().await.is_none());
+        let again = slots.remove(0).with_fewer_neighbors().await;
+        assert_eq!(capacity.limit.get(), 4);
+        let alone = again.with_fewer_neighbors().await;
+        assert!(capacity.admit().now_or_never().is_none());
+        alone.finish();
+        assert_eq!(capacity.limit.get(), 2);
     }
 }

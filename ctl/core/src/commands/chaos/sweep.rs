@@ -90,13 +90,12 @@ async fn fill(map: &mut Map, plan: &Plan, sweeper: &Sweeper, args: &SweepArgs, s
     let (rows, seed) = (&sweeper.rows, sweeper.options.seed);
     let sample = args.sample.map_or(plan.size(), |count| count.get().min(plan.size()));
     map.left_out_by.extend((sample < plan.size()).then(|| format!("a sample of {sample}")));
-    // The shards of a program may differ in a step of the controllers, which would change the whole random order.
-    let key = |index: usize, strikes: &[Strike]| match sweeper.client {
-        ClientKind::Commands => index,
-        ClientKind::Program => strikes.iter().map(|strike| strike.step * rows.len() + strike.fault).sum(),
-    };
-    let is_own = |(index, (_, strikes)): &(usize, (usize, Vec<Strike>))| {
-        args.shard.is_none_or(|shard| shard.contains(key(*index, strikes) as u64))
+    let grids = &map.updates.clone();
+    let is_own = |(index, (update, strikes)): &(usize, (usize, Vec<Strike>))| {
+        args.shard.is_none_or(|shard| match sweeper.client {
+            ClientKind::Commands => shard.contains(*index as u64),
+            ClientKind::Program => shard.contains(plan::shard_key(strikes, &grids[*update].steps, rows.len())),
+        })
     };
     let cells = || plan.shuffled(seed).take(sample).enumerate().filter(is_own).map(|(_, cell)| cell);
     let wanted = cells().count();
@@ -105,8 +104,15 @@ async fn fill(map: &mut Map, plan: &Plan, sweeper: &Sweeper, args: &SweepArgs, s
     }
     sweeper.install(cells()).await;
     let limit = args.time_limit.unwrap_or(Duration::MAX);
-    let grids = &map.updates.clone();
-    let admitted = stream::iter(cells()).then(|cell| async { (cell, sweeper.capacity.admit().await) });
+    // A program may outwait a fault in real time. The cells of a quick sweep are too few to hide that at the end.
+    let is_early = |(update, strikes): &(usize, Vec<Strike>)| {
+        let may_wait = |it: &Strike| {
+            rows[it.fault].length() > Some(Duration::from_secs(1)) && !grids[*update].steps[it.step].is_after_client
+        };
+        args.quick && args.time_limit.is_none() && sweeper.client == ClientKind::Program && strikes.iter().any(may_wait)
+    };
+    let ordered = cells().filter(is_early).chain(cells().filter(|cell| !is_early(cell)));
+    let admitted = stream::iter(ordered).then(|cell| async { (cell, sweeper.capacity.admit().await) });
     let runs = admitted.take_while(|_| ready(start.elapsed() < limit)).map(|((update, strikes), slot)| async move {
         let grid = &grids[update];
         let is_too_late = |it: &Strike| rows[it.fault].fault.is_on_client() && grid.steps[it.step].is_after_client;

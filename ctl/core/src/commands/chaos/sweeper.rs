@@ -41,11 +41,15 @@ const MIN_PATIENCE: Duration = Duration::from_secs(60);
 const MIN_SETTLE: Duration = Duration::from_secs(300);
 /// How far a simulation may trail the clock of its program. Up to that, the program only sees slow responses.
 const MAX_LAG: Duration = Duration::from_secs(2);
+/// How often a run that trails it further is repeated.
+const MAX_REPEATS: usize = 3;
 /// The most cells for each CPU that may wait at once: in a simulation, and on real processes.
 const WAITING_SIMULATIONS: usize = 32;
 const WAITING_CLUSTERS: usize = 8;
 /// How many of the fields that cannot be compared a map names.
 const MAX_UNCOMPARED: usize = 3;
+const UNSTABLE_ORDER: &str = "The program makes other writes if the cluster responds slowly. If it writes in parallel, its \
+    steps can have other numbers in the next sweep.";
 const SANDBOX_HINT: &str = "A program gets only a copy of this directory, the programs in PATH and its own cluster. To \
     give it more, see --allow-path, --allow-env and --allow-network.";
 
@@ -197,7 +201,8 @@ impl Sweeper {
             let kinds: BTreeMap<_, _> = cells.map(|(update, it)| ((update, faults(&it)), (update, it))).collect();
             let install = async |(update, strikes): (usize, Vec<Strike>)| {
                 let [scenario, _] = self.stages(update, &strikes);
-                // Each cell tries a failed installation again, and reports the error.
+                let _slot = self.capacity.admit().await;
+                // The cells report any failure.
                 drop(self.checkpoints.prepare(&[Stage { scenario, files: Vec::new() }], &self.options).await);
             };
             join_all(kinds.into_values().map(install)).await;
@@ -206,6 +211,10 @@ impl Sweeper {
 
     pub async fn run_cell(&self, update: usize, strikes: &[Strike], slot: Slot<'_>) -> anyhow::Result<CellRun> {
         let (mut record, dir) = self.run_in(slot, self.stages(update, strikes), &self.options).await?;
+        let stopped = record.arms.first().and_then(|arm| arm.stopped.as_ref());
+        if let Some(problem) = stopped.filter(|_| self.options.client.files.is_some() && record.client.is_none()) {
+            bail!("the update has not run: {problem}");
+        }
         let baseline = &self.updates[update].baseline;
         let secrets = self.secrets.with_objects_of(&record);
         let finding = Finding::of(&record, Some(baseline), &secrets);
@@ -258,33 +267,38 @@ impl Sweeper {
             ));
         }
         let size = if backend == Backend::Simulation && !has_programs { Size::Full } else { self.size };
-        let mut record = loop {
+        let (mut record, mut again, mut delayed) = loop {
             if !args.update.is_empty() {
                 update.send_requests(&services);
             }
-            let (record, _) = self.run(update.without_faults(size), &options).await?;
-            let mut loads = record.arms.iter().skip(1).enumerate().filter(|_| args.service.is_none());
+            let run = async || self.run(update.without_faults(size), &options).await.map(|(record, _)| record);
+            // The loss of a program varies without another seed, and thus without another installation.
+            let repeat = async { if has_programs && !services.is_empty() { run().await.map(Some) } else { Ok(None) } };
+            let runs =
+                tokio::try_join!(run(), repeat, self.delayed_writes(&update, writes_of_client(&first), &options))?;
+            let mut loads = runs.0.arms.iter().skip(1).enumerate().filter(|_| args.service.is_none());
             let Some((index, problem)) = loads.find_map(|(index, arm)| Some((index, arm.stopped.as_ref()?))) else {
-                break record;
+                break runs;
             };
             limits.push(format!("service/{} got no requests: {problem}.", services.remove(index)));
         };
         let client = self.check(&record)?;
         let mut without_faults = Finding::of(&record, None, &self.secrets);
-        let count = record.writes.iter().filter(|write| write.writer == Writer::Client).count();
         // A short loss can fall between two requests. Every cell that meets it would then blame its fault.
-        let repeat = async {
-            if without_faults.outcome == Outcome::Finished && !services.is_empty() && !args.update.is_empty() {
-                // With a program, chance needs no other seed, and thus no further installation.
-                let options = if has_programs { &options } else { &other_seed };
-                let again = Finding::of(&self.run(update.without_faults(size), options).await?.0, None, &self.secrets);
-                if again.outcome == Outcome::LostRequests {
-                    without_faults = again;
-                }
-            }
-            Ok(())
-        };
-        let ((), mut delayed) = tokio::try_join!(repeat, self.delayed_writes(&update, count, &options))?;
+        if without_faults.outcome == Outcome::Finished
+            && again.is_none()
+            && !services.is_empty()
+            && !args.update.is_empty()
+        {
+            again = Some(self.run(update.without_faults(size), &other_seed).await?.0);
+        }
+        let loss = |finding: &Finding| (finding.outcome, finding.failed_requests);
+        let again = again.map(|record| Finding::of(&record, None, &self.secrets));
+        if let Some(worse) = again.filter(|it| it.outcome == Outcome::LostRequests && loss(it) > loss(&without_faults))
+        {
+            without_faults = worse;
+        }
+        let count = writes_of_client(&record);
         let goal = Goal::new(&client, &other, &args.ignore);
         let uncompared = Vec::from_iter(goal.uncompared());
         if !uncompared.is_empty() {
@@ -297,7 +311,9 @@ impl Sweeper {
         if self.client == ClientKind::Program {
             waits = race::waits(&record, &first);
             step::generalize(&mut delayed, &first.writes);
-            race::sort(&mut record.writes, &delayed);
+            if !race::sort(&mut record.writes, &delayed) && count > 1 {
+                limits.push(UNSTABLE_ORDER.to_owned());
+            }
         }
         let steps = step::of_run(&record, if args.all_writes { Writes::All } else { Writes::Decisions }, &waits);
         if self.client == ClientKind::Program && args.timeout.is_none() {
@@ -305,7 +321,7 @@ impl Sweeper {
             // The cluster may take as long to recover from a fault as the fault lasts.
             let delay = self.rows.iter().filter_map(Row::length).max().unwrap_or_default().saturating_mul(2);
             update.client.within = patience.max(MIN_PATIENCE).saturating_add(delay);
-            update.setup.settle = patience.max(MIN_SETTLE).saturating_add(delay);
+            update.settle = Some(patience.max(MIN_SETTLE).saturating_add(delay));
         }
         let mut loaded = record.arms.iter().filter_map(|arm| Some(arm.load.as_ref()?.service.clone()));
         let grid = Grid {
@@ -352,7 +368,7 @@ impl Sweeper {
             ensure!(has_settled && outcome != Outcome::Unmet, "{detail}");
         }
         ensure!(
-            record.writes.iter().any(|write| write.writer == Writer::Client),
+            writes_of_client(record) > 0,
             "it wrote nothing to the cluster in its kubeconfig, so there is no step to break"
         );
         Ok(client)
@@ -370,6 +386,7 @@ impl Sweeper {
         options: &RunOptions,
     ) -> anyhow::Result<(Record, TempDir)> {
         let stages = stages.map(|scenario| Stage { scenario, files: Vec::new() });
+        let mut repeats = 0..MAX_REPEATS;
         loop {
             let dir = tempfile::tempdir().context("creating a temporary directory")?;
             let options = RunOptions { dir: dir.path().to_owned(), ..options.clone() };
@@ -378,11 +395,18 @@ impl Sweeper {
                 Backend::Simulation => self.checkpoints.run(&stages, &options).await?,
             };
             let Some(lag) = record.client.as_ref().map(|client| client.lag).filter(|lag| *lag > MAX_LAG) else {
+                slot.finish();
                 return Ok((record, dir));
             };
-            slot = slot.with_fewer_neighbors().await.with_context(|| {
-                format!("this machine was too busy: the simulation fell {lag:.1?} behind the clock of the program")
-            })?;
+            ensure!(
+                repeats.next().is_some(),
+                "this machine was too busy: the simulation fell {lag:.1?} behind the clock of the program"
+            );
+            slot = slot.with_fewer_neighbors().await;
         }
     }
+}
+
+fn writes_of_client(record: &Record) -> usize {
+    record.writes.iter().filter(|write| write.writer == Writer::Client).count()
 }

@@ -21,11 +21,16 @@ const SIGNALS: [(Signal, Duration); 3] = [
 const OUTPUT_TIMEOUT: Duration = Duration::from_secs(5);
 const SHELLS: [&str; 4] = ["sh", "bash", "dash", "zsh"];
 
-/// Returns whether a command is the step's shell itself. Any other command counts as the child of such a shell.
-pub fn is_shell(args: &[String]) -> bool {
-    args.first()
-        .and_then(|program| Path::new(program).file_name())
-        .is_some_and(|name| SHELLS.iter().any(|it| name == *it))
+/// Returns whether a program is the step's shell itself. Any other counts as the child of such a shell.
+pub fn is_shell(program: impl AsRef<Path>) -> bool {
+    program.as_ref().file_name().is_some_and(|name| SHELLS.iter().any(|shell| name == *shell))
+}
+
+/// Returns whether a shell with `-c` has replaced itself with its last command. A step is a file, in which it would not.
+pub fn has_become_last_command(shell: Pid, args: &[String]) -> bool {
+    let mut options = args.iter().filter_map(|word| word.strip_prefix('-')).filter(|word| !word.starts_with('-'));
+    options.any(|letters| letters.contains('c'))
+        && squall_server::files::utf8(format!("/proc/{shell}/comm")).is_ok_and(|name| !is_shell(name.trim_end()))
 }
 
 /// Signals the step's shell, and returns when the job ends. `None` stands for a shell that only waits for one command.

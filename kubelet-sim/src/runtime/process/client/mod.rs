@@ -33,9 +33,17 @@ use super::supervisor::{Launched, Supervisor};
 use crate::runtime::control::KILLED_EXIT_CODE;
 
 /// The script of the first process in the sandbox. Linux delivers no unhandled signal to that process, so the program
-/// cannot be the first itself. Its exit ends all others, so after SIGTERM it leaves them the time to clean up.
+/// cannot be the first itself. Its exit ends all others, so after SIGTERM it leaves them the time to clean up. It does
+/// not wait for daemons, which have a session of their own.
 const INIT: &str = r#"trap 'cancelled=1' TERM; "$@"; code=$?
-while [ -n "$cancelled" ] && kill -0 -1 2>/dev/null; do sleep 0.1; done; exit $code"#;
+session_of() { read -r line <"$1" && set -- ${line##*) } && session=$4; }
+is_anyone_left() {
+    session_of /proc/1/stat; own=$session
+    for file in /proc/[0-9]*/stat; do
+        [ "$file" != /proc/1/stat ] && session_of "$file" && [ "$session" = "$own" ] && return
+    done
+}
+while [ -n "$cancelled" ] && is_anyone_left 2>/dev/null; do sleep 0.1; done; exit $code"#;
 /// The home directory in the sandbox. Its path outside differs between the copies of a checkpoint.
 const HOME: &str = "/squall-home";
 /// How often to check whether a signalled program has left any process.
@@ -103,15 +111,16 @@ async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
 
 /// Returns the shell that a cancellation signals, if the command is one. `first` is the process that was launched.
 async fn step_shell(flags: &ClientFlags, first: Pid) -> io::Result<Option<Pid>> {
-    match (cancel::is_shell(&flags.args), flags.access.no_sandbox) {
-        (false, _) => Ok(None),
-        (true, true) => Ok(Some(first)),
+    let shell = match (flags.args.first().is_some_and(cancel::is_shell), flags.access.no_sandbox) {
+        (false, _) => return Ok(None),
+        (true, true) => first,
         (true, false) => {
             // `INIT` now outlives the shell. This fails only if it has just exited.
             kill_process(first, Signal::TERM).ok();
-            cancel::first_child(first).await.map(Some)
+            cancel::first_child(first).await?
         }
-    }
+    };
+    Ok(Some(shell).filter(|shell| !cancel::has_become_last_command(*shell, &flags.args)))
 }
 
 fn start_unconfined(flags: &ClientFlags) -> anyhow::Result<(Supervisor, TcpListener, Launched)> {
