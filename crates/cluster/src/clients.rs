@@ -12,7 +12,8 @@ use std::path::{Path, PathBuf};
 use anyhow::ensure;
 use rustix::process::Signal;
 use squall_client::{ClusterEntry, Kubeconfig};
-use squall_platform::sim::{Bridge, Process};
+use squall_platform::bridge::Bridge;
+use squall_platform::sim::Process;
 
 use crate::backend::{ClientHandle, ClientSpec};
 use crate::cluster::Cluster;

@@ -2,7 +2,7 @@
 //! cluster. In a simulation, that way goes on over a [`Bridge`].
 
 use anyhow::Context;
-use squall_platform::sim::Bridge;
+use squall_platform::bridge::Bridge;
 use squall_server::flags::ClientFlags;
 use squall_watchdog::Guarded;
 

@@ -129,10 +129,10 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.into_action()
         };
-        // The form has only a field for a member. Faults on pods run as commands.
+        // The form has only a field for a member. Faults on pods run as commands, and only a scenario has a client to cancel.
         for row in squall_lab::faults::all()
             .into_iter()
-            .filter(|row| !matches!(&*row.key, "api" | "loseResponse" | "unready" | "fail" | "delete"))
+            .filter(|row| !matches!(&*row.key, "api" | "cancel" | "loseResponse" | "unready" | "fail" | "delete"))
         {
             let victim = if matches!(&*row.key, "hold" | "hang") { "node-1" } else { "raft-leader" };
             assert!(

@@ -6,9 +6,7 @@
 //! - `world` starts a simulation, and has its clock.
 //! - `process` starts and signals simulated processes. `owned` ties each task to its process.
 //! - `network` has the listeners and connections.
-//! - `bridge` connects a real program to them, and meanwhile ties the virtual clock to the real one.
 
-mod bridge;
 pub(crate) mod network;
 mod owned;
 mod process;
@@ -16,10 +14,9 @@ mod process;
 mod tests;
 mod world;
 
-pub use bridge::{Bridge, take_lag};
 pub(crate) use owned::Owned;
 pub use process::{Command, Exit, Main, Process, State, current};
-pub(crate) use world::now;
 #[cfg(any(test, feature = "simulation"))]
 pub use world::run;
 pub use world::{Programs, START, allow_bridges, is_bridged, is_seeded, is_simulated};
+pub(crate) use world::{catch_up_date, now};

@@ -88,7 +88,7 @@ pub fn is_seeded() -> bool {
     is_simulated() && !is_bridged()
 }
 
-pub(super) fn catch_up_date() {
+pub(crate) fn catch_up_date() {
     let Some(world @ World { trail: Some(trail), .. }) = WORLD.get() else { return };
     let real = Duration::try_from(Timestamp::now().duration_since(START)).unwrap_or_default();
     let skipped = real.saturating_sub(trail).saturating_sub(world.started.elapsed()).max(world.skipped);

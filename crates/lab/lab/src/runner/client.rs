@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
-use squall_platform::sim;
+use squall_platform::bridge;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -82,7 +82,7 @@ impl ArmRunner {
     pub(super) async fn run_client(&mut self, client: &Client) -> anyhow::Result<()> {
         let (from, start_revision) = (self.state.runner.now(), self.revision().await);
         // What an earlier client has seen does not count.
-        let _ = sim::take_lag();
+        let _ = bridge::take_lag();
         let failure = self.attempt(&client.steps, client.within).await?;
         match failure {
             Some(failure) if !client.optional => bail!("{failure}"),
@@ -123,7 +123,7 @@ impl ArmRunner {
         let before = objects.next().unwrap_or_default();
         let mut attempts = failures.into_iter().zip(objects).map(|(failure, objects)| Attempt { failure, objects });
         let (first, second) = (attempts.next(), attempts.next());
-        let lag = sim::take_lag();
+        let lag = bridge::take_lag();
         *runner.client_record.lock() = first.map(|first| ClientRecord { from, to, lag, before, first, second });
         Ok(())
     }

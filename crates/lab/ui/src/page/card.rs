@@ -334,10 +334,10 @@ mod tests {
 
     #[test]
     fn every_lab_fault_has_card_button() {
-        // The card can specify only the process to affect, which is not enough to select a request or a pod.
+        // The card can specify only the process to affect, which is not enough to select a request, a pod or a client.
         for row in squall_lab::faults::all()
             .into_iter()
-            .filter(|row| !matches!(&*row.key, "api" | "loseResponse" | "unready" | "fail" | "delete"))
+            .filter(|row| !matches!(&*row.key, "api" | "cancel" | "loseResponse" | "unready" | "fail" | "delete"))
         {
             assert!(FAULTS.iter().any(|(fault_name, ..)| *fault_name == row.key), "{}", row.key);
         }

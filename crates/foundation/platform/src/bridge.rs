@@ -21,9 +21,9 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::network::ROUND_TRIP;
-use super::world;
 use crate::net::TcpStream;
+use crate::sim;
+use crate::sim::network::ROUND_TRIP;
 use crate::task::JoinSet;
 
 /// How far the virtual clock may trail the real one while no bytes flow. Each step costs a wake-up of the thread.
@@ -66,9 +66,9 @@ impl Bridge {
     /// Listens at `path`, and forwards each connection to `server`.
     ///
     /// # Errors
-    /// If the simulation does not [allow bridges](super::allow_bridges), or the socket cannot be created.
+    /// If the simulation does not [allow bridges](sim::allow_bridges), or the socket cannot be created.
     pub fn open(path: &Path, server: SocketAddr) -> io::Result<Self> {
-        if !world::is_bridged() {
+        if !sim::is_bridged() {
             return Err(io::Error::other("this simulation cannot run real programs; use --backend processes"));
         }
         let listener = UnixListener::bind(path)?;
@@ -89,7 +89,7 @@ impl Drop for Bridge {
 
 /// Keeps the virtual clock in step with the real one. Bytes are delivered once it has reached the time of their arrival.
 async fn follow_real_time() {
-    world::catch_up_date();
+    sim::catch_up_date();
     let (real_start, start) = (std::time::Instant::now(), Instant::now());
     let real_now = || start + real_start.elapsed();
     loop {
