@@ -18,6 +18,12 @@ pub fn kubectl() -> Step {
     Step::new("kubeconfig forms, compared with kubectl", [line]).needing(&needs)
 }
 
+/// Returns the sweeps of `count` deploy scripts with a planted defect, and of as many sound ones.
+pub fn deploy_scripts(count: usize) -> Step {
+    let line = format!("tests/compare/run sweep.scripts {{ci}}/squall --count {count}");
+    Step::new("sweeps of generated deploy scripts", [line]).needing(&[Need::PYTHON, Need::USER_NAMESPACES])
+}
+
 /// Returns the comparisons that only simulate.
 pub fn simulated() -> Vec<Step> {
     let steps = [
@@ -51,6 +57,7 @@ pub fn real() -> Vec<Step> {
     let nodes = "tests/compare/run nodes {ci}/squall real --jobs 4";
     vec![
         porcupine(),
+        deploy_scripts(100),
         Step::new("applications, compared with real programs", ["tests/compare/run application {ci}/squall"])
             .needing(&[Need::PYTHON, Need::USER_NAMESPACES]),
         Step::new("controllers, compared with kube-controller-manager", controllers).needing(&[MICROMAMBA]),

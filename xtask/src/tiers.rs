@@ -66,7 +66,9 @@ impl Tier {
                 vec![Stage::of(lints), cargo_test(), build, run]
             }
             Self::Lint => vec![Stage::of(lints::all())],
-            Self::Remaining => vec![build, run, Stage::of([comparisons::kubectl(), costs()])],
+            Self::Remaining => {
+                vec![build, run, Stage::of([comparisons::kubectl(), comparisons::deploy_scripts(5), costs()])]
+            }
             Self::Full => {
                 let lints = lints::all().into_iter().chain([lints::go_with_kubernetes(), lints::doc_links()]);
                 vec![Stage::of(lints), cargo_test(), build, nightly(&suites), Stage::of(steps_for_a_quiet_machine())]

@@ -247,3 +247,14 @@ async fn sweep_stops_unless_the_first_run_updates_its_cluster() {
         assert!(output.code == 2 && output.stderr.contains(problem), "{script}: {output:?}");
     }
 }
+
+#[tokio::test]
+async fn script_that_undoes_its_work_is_not_left_half_done() {
+    let Some((workdir, ctl)) = workdir() else { return };
+    let script = "trap 'kubectl delete configmap a b --ignore-not-found; exit 1' TERM
+        kubectl create configmap a; kubectl create configmap b";
+    write(&workdir, "deploy.sh", script);
+    let sweep = "chaos sweep --fault interrupt-client --fail-on half-done -- bash deploy.sh";
+    let output = ctl.run(sweep).await.unwrap();
+    assert!(output.code == 0 && output.stdout.contains("b failed with the old version intact"), "{output:?}");
+}

@@ -142,7 +142,7 @@ fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
         text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
-    let exempt = ["squall/lite", "crates/lab/bench", "crates/lab/explore", "crates/lab/ui"];
+    let exempt = ["squall/lite", "crates/lab/bench", "crates/lab/explore", "crates/lab/sweep", "crates/lab/ui"];
     for (name, uses) in crate_table() {
         if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
             assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");

@@ -146,7 +146,17 @@ pub mod fixtures {
             let object = Arc::new(object);
             let kind = Kind::Pod;
             let user = user.to_owned();
-            self.changes.push(Change { revision, at, key, kind, object, is_deleted: false, is_new, user });
+            self.changes.push(Change {
+                revision,
+                at,
+                key,
+                kind,
+                object,
+                is_deleted: false,
+                is_new,
+                user,
+                chosen: Vec::new(),
+            });
             self
         }
 

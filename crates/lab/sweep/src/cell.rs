@@ -1,14 +1,15 @@
-//! Judges one run of a sweep.
+//! The result of one run of a sweep.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_lab::runner::{ClientRecord, Record, Write, Writer};
+use squall_lab::runner::Record;
 use squall_referee::verdict::Outcome as Verdict;
 
-use crate::goal::Goal;
 use crate::secrets::Secrets;
+use crate::services;
+use crate::story::{Baseline, Trouble};
 
-/// How many differences a result lists.
+/// How many differences a sentence lists.
 const MAX_DIFFERENCES: usize = 5;
 
 /// The worst thing that happened in a run, from best to worst.
@@ -23,6 +24,8 @@ pub enum Outcome {
     LostRequests,
     /// The update finished, but a deposed leader broke an invariant, as it can in Kubernetes.
     TwoLeaders,
+    /// The client has failed, but has left the old version intact, or has restored it by itself.
+    RolledBack,
     /// The client has ended, and nothing in the cluster will finish the update.
     HalfDone,
     /// The run proves nothing.
@@ -39,24 +42,34 @@ pub enum Outcome {
 pub struct Finding {
     /// The worst thing that happened.
     pub outcome: Outcome,
-    /// The number of failed requests, whatever the outcome is.
+    /// The number of failed requests until the end of the second run, whatever the outcome is.
     pub failed_requests: usize,
+    /// The Services that have no ready pod at the end, although they have one without faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub down: Vec<String>,
     /// The number of faults that found nothing to affect, or whose step never came.
     pub missed_faults: usize,
     /// The evidence for the outcome.
     pub detail: String,
-    /// What a second run did to an update that was left half done.
+    /// What a second run did to an update that had not finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub second_run: Option<SecondRun>,
 }
 
 /// The result of repeating the command, or of running the repair command.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct SecondRun {
     /// Whether it helped.
     pub result: Repair,
-    /// How the objects still differ from those of the run without faults.
+    /// How the cluster still differs from that of the run without faults.
     pub left: Vec<String>,
+    /// Whether `left` refers to the cluster before the update instead, because the repair has come closer to that.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub compared_with_old: bool,
+    /// The objects that either run has deleted, although they existed before the update and survive it without faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub damage: Vec<String>,
     /// How the command failed, with its output.
     pub error: Option<String>,
 }
@@ -69,6 +82,8 @@ pub enum Repair {
     Repaired,
     /// The repair command has restored the objects from before the update.
     RolledBack,
+    /// The objects are the old or the new ones, but some have been destroyed on the way.
+    RepairedWithDamage,
     /// The command failed, or the objects are neither.
     NeedsPerson,
 }
@@ -84,23 +99,13 @@ pub enum Afterwards {
     Repair,
 }
 
-/// What an update does without faults.
-pub struct Baseline {
-    /// The writes.
-    pub writes: Vec<Write>,
-    /// The objects at the end.
-    pub goal: Goal,
-    /// What follows a run that does not reach them.
-    pub afterwards: Afterwards,
-}
-
 impl Outcome {
     /// Returns the verdict of `chaos run` that has the same weight.
     #[must_use]
     pub const fn verdict(self) -> Verdict {
         match self {
             Self::NoEffect | Self::Finished => Verdict::Pass,
-            Self::LostRequests | Self::TwoLeaders | Self::HalfDone => Verdict::Degraded,
+            Self::LostRequests | Self::TwoLeaders | Self::RolledBack | Self::HalfDone => Verdict::Degraded,
             Self::Inconclusive => Verdict::Inconclusive,
             Self::Unmet | Self::Violation => Verdict::Fail,
         }
@@ -109,30 +114,38 @@ impl Outcome {
 
 impl Finding {
     /// Judges a run. Without a baseline, the run is not compared with any other.
-    #[must_use]
-    pub fn of(record: &Record, baseline: Option<&Baseline>, secrets: &Secrets) -> Self {
-        let compared = record.client.as_ref().zip(baseline);
-        let unfinished = compared.and_then(|(client, baseline)| baseline.unfinished(client, &record.writes));
-        let (outcome, detail) = judge(record, unfinished);
-        let second_run = compared.filter(|_| outcome == Outcome::HalfDone);
-        let second_run = second_run.and_then(|(client, baseline)| baseline.second_run(client)).map(|run| SecondRun {
-            left: run.left.iter().map(|text| secrets.mask(text)).collect(),
-            error: run.error.map(|text| secrets.mask(&text)),
-            ..run
+    pub(crate) fn of(record: &Record, baseline: Option<&Baseline>, secrets: &Secrets) -> Self {
+        let trouble = record.client.as_ref().zip(baseline).and_then(|(client, baseline)| {
+            baseline.trouble(client, &record.writes, &services::serving(record, record.duration))
         });
+        let (outcome, detail) = judge(record, trouble.as_ref());
+        let down = trouble.as_ref().map(|trouble| trouble.down.clone()).unwrap_or_default();
+        let second_run = trouble.filter(|trouble| trouble.outcome == outcome).and_then(|trouble| trouble.second_run);
         Self {
             outcome,
             failed_requests: record.arms.iter().map(|arm| arm.requests.failed).sum(),
+            down,
             missed_faults: record.faults.iter().filter(|fault| !fault.receipt.took_effect).count(),
             detail: secrets.mask(&detail),
-            second_run,
+            second_run: second_run.map(|run| SecondRun {
+                left: run.left.iter().map(|text| secrets.mask(text)).collect(),
+                error: run.error.map(|text| secrets.mask(&text)),
+                ..run
+            }),
         }
     }
 
     /// Returns the result of a cell that could not be run.
     #[must_use]
     pub const fn of_error(detail: String) -> Self {
-        Self { outcome: Outcome::Inconclusive, failed_requests: 0, missed_faults: 0, detail, second_run: None }
+        let outcome = Outcome::Inconclusive;
+        Self { outcome, failed_requests: 0, down: Vec::new(), missed_faults: 0, detail, second_run: None }
+    }
+
+    /// Returns whether any user went without an answer.
+    #[must_use]
+    pub fn has_loss(&self) -> bool {
+        self.outcome == Outcome::LostRequests || self.failed_requests > 0 || !self.down.is_empty()
     }
 
     /// Returns the result of a fault that would find no client, given this result without faults.
@@ -150,70 +163,31 @@ impl Finding {
     /// Returns the evidence, and what a second run has left.
     #[must_use]
     pub fn explanation(&self) -> String {
-        let Some(SecondRun { left, error, .. }) =
-            self.second_run.as_ref().filter(|it| it.result == Repair::NeedsPerson)
-        else {
+        let Some(SecondRun { left, compared_with_old, damage, error, .. }) = &self.second_run else {
             return self.detail.clone();
         };
-        let left = match left.join("; ") {
-            text if text.is_empty() => None,
-            text if self.detail.ends_with(&text) => Some("A second run leaves the same.".to_owned()),
-            text => Some(format!("Left after a second run: {text}.")),
-        };
-        let error = error.as_ref().map(|error| format!("The second run: {error}"));
-        Vec::from_iter([self.detail.clone()].into_iter().chain(left).chain(error)).join("\n")
+        let version = if *compared_with_old { ", compared with the old version" } else { "" };
+        let lines = [
+            Some(self.detail.clone()),
+            (!damage.is_empty()).then(|| format!("Deleted, although the update keeps them: {}.", listed(damage))),
+            (!left.is_empty()).then(|| format!("Left after a second run{version}: {}.", listed(left))),
+            error.as_ref().map(|error| format!("The second run: {error}")),
+        ];
+        Vec::from_iter(lines.into_iter().flatten()).join("\n")
     }
 }
 
-impl Baseline {
-    /// Says why the update in a run has not finished.
-    fn unfinished(&self, client: &ClientRecord, writes: &[Write]) -> Option<String> {
-        let differences = shortened(self.goal.differences(&client.before, &client.first.objects));
-        let end = match (&client.first.failure, self.missing_write(writes)) {
-            (Some(_), Some(write)) => format!("the client ended before the write {}", write.position),
-            _ if differences.is_empty() => return None,
-            (Some(failure), None) => failure.text.clone(),
-            (None, _) => "the client reported success".to_owned(),
-        };
-        Some([end].into_iter().chain(differences).collect::<Vec<_>>().join("; "))
-    }
-
-    /// Returns the first usual write of the client that is not among `writes`.
-    fn missing_write(&self, writes: &[Write]) -> Option<&Write> {
-        let is_of_client = |write: &&Write| write.writer == Writer::Client;
-        let mut made: Vec<&Write> = writes.iter().filter(is_of_client).collect();
-        self.writes.iter().filter(is_of_client).find(|usual| {
-            let index = made.iter().position(|write| usual.position.matches(&write.position));
-            index.map(|index| made.remove(index)).is_none()
-        })
-    }
-
-    fn second_run(&self, client: &ClientRecord) -> Option<SecondRun> {
-        let (objects, error) = match (&client.second, self.afterwards) {
-            (_, Afterwards::Nothing) => return None,
-            (Some(second), _) => (&second.objects, second.failure.as_ref().map(ToString::to_string)),
-            (None, _) => (&client.first.objects, Some("none, because the first made all its writes".to_owned())),
-        };
-        let left = shortened(self.goal.differences(&client.before, objects));
-        let result = match error {
-            None if left.is_empty() => Repair::Repaired,
-            None if self.afterwards == Afterwards::Repair && self.goal.is_undone(&client.before, objects) => {
-                Repair::RolledBack
-            }
-            None | Some(_) => Repair::NeedsPerson,
-        };
-        Some(SecondRun { result, left, error })
+/// Joins the first few items, and counts the others.
+pub(crate) fn listed(items: &[String]) -> String {
+    match items.len().saturating_sub(MAX_DIFFERENCES) {
+        0 | 1 => items.join("; "),
+        more => format!("{}; and {more} more", items[..MAX_DIFFERENCES].join("; ")),
     }
 }
 
-fn shortened(mut differences: Vec<String>) -> Vec<String> {
-    let more = differences.len().saturating_sub(MAX_DIFFERENCES);
-    differences.truncate(MAX_DIFFERENCES);
-    differences.extend((more > 0).then(|| format!("and {more} more")));
-    differences
-}
-
-fn judge(record: &Record, unfinished: Option<String>) -> (Outcome, String) {
+fn judge(record: &Record, trouble: Option<&Trouble>) -> (Outcome, String) {
+    let of_client = trouble.map_or(Outcome::HalfDone, |trouble| trouble.outcome);
+    let unfinished = trouble.map(|trouble| trouble.detail.clone());
     let Record { verdict, arms, faults, .. } = record;
     let reason =
         |wanted| verdict.reasons.iter().find(|reason| reason.outcome == wanted).map(|reason| reason.text.clone());
@@ -231,11 +205,11 @@ fn judge(record: &Record, unfinished: Option<String>) -> (Outcome, String) {
     let has_failed = record.client.as_ref().is_some_and(|client| client.first.failure.is_some());
     let in_order = [
         (Outcome::Violation, reason(Verdict::Fail).filter(|_| verdict.is_cluster_at_fault)),
-        (Outcome::HalfDone, unfinished.clone().filter(|_| is_killed && failed.is_none())),
+        (of_client, unfinished.clone().filter(|_| is_killed && failed.is_none())),
         (Outcome::Unmet, reason(Verdict::Fail).filter(|_| !(has_settled || has_failed && unfinished.is_some()))),
         (Outcome::Inconclusive, failed.map(|fault| format!("{}: {}", fault.text, fault.receipt.text))),
         (Outcome::Inconclusive, reason(Verdict::Inconclusive).filter(|_| is_in_doubt)),
-        (Outcome::HalfDone, unfinished),
+        (of_client, unfinished),
         (Outcome::Unmet, reason(Verdict::Fail)),
         // Any other violation has made the verdict a failure or inconclusive.
         (Outcome::TwoLeaders, verdict.referee.iter().flat_map(|it| &it.violations).next().map(ToString::to_string)),

@@ -22,6 +22,15 @@ pub fn html(map: &Map) -> String {
             span { "Select a cell to repeat it." }
         }
         div.arms { @for grid in &map.updates { (draw(map, grid)) } }
+        @if !map.ignored.is_empty() {
+            details.meta {
+                summary { "What is not compared" }
+                ul {
+                    @for field in map.updates.iter().flat_map(|grid| &grid.volatile) { li { code { (field) } ", except that it changes" } }
+                    @for field in &map.ignored { li { (field) } }
+                }
+            }
+        }
         @for difference in &map.differences { p.meta { b { "Known difference: " } (prose(difference)) } }
     };
     document("Each fault at each step", include_str!("map.css"), &body)
@@ -79,8 +88,8 @@ const fn class(mark: Mark) -> &'static str {
     match mark {
         Mark::NoEffect | Mark::UsualLoss => "idle",
         Mark::Finished => "finished",
-        Mark::AddedLoss | Mark::TwoLeaders | Mark::Repaired | Mark::RolledBack => "lost",
-        Mark::HalfDone | Mark::NeedsPerson => "half",
+        Mark::AddedLoss | Mark::TwoLeaders | Mark::Intact | Mark::Repaired | Mark::RolledBack => "lost",
+        Mark::RepairedWithLoss | Mark::HalfDone | Mark::NeedsPerson | Mark::RepairedWithDamage => "half",
         Mark::Inconclusive => "unknown",
         Mark::Unmet | Mark::Violation => "broken",
     }

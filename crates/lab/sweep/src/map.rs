@@ -19,6 +19,9 @@ use crate::step::Step;
 
 /// What the reports say about an interrupted sweep.
 pub(crate) const INTERRUPTED: &str = "The sweep was interrupted, so it cannot pass.";
+const NO_HIT: &str = "No fault found anything to hit, so the sweep proves nothing.";
+/// How many of the volatile fields a remark names.
+const MAX_VOLATILE: usize = 3;
 /// How an entry of `leftOutBy` starts in an interrupted result that lacks the field `interrupted`.
 const STORED_INTERRUPTION: &str = "interrupted by ";
 
@@ -49,6 +52,9 @@ pub struct Map {
     /// The known differences from Kubernetes that any cell has touched.
     #[serde(default)]
     pub differences: BTreeSet<String>,
+    /// The fields that are not compared: those that the cluster assigns, and those that the user has named.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ignored: Vec<String>,
     /// The shards in this result.
     #[serde(flatten)]
     pub series: Series,
@@ -70,6 +76,9 @@ pub struct Grid {
     /// What the sweep could not examine.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<String>,
+    /// The fields on which runs without faults disagree. Only whether they change is compared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub volatile: Vec<String>,
     /// The requests that a fault loses without any update, by its name. Only faults that lost requests are tried so.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub without_update: BTreeMap<String, usize>,
@@ -245,39 +254,38 @@ impl Map {
         self.faults.iter().enumerate().filter_map(of_row).collect()
     }
 
-    /// Returns the worst verdict of all runs. A sweep in which no fault took effect proves nothing.
-    #[must_use]
-    pub fn verdict(&self, fail_on: &[FailOn]) -> Verdict {
-        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
-        let usual =
-            self.updates.iter().map(|it| verdict(&it.without_faults, it.without_faults.failed_requests, fail_on));
-        let cells = self.test_cases(fail_on).into_iter().map(|case| case.outcome);
-        usual.chain(cells).fold(if has_hit { Verdict::Pass } else { Verdict::Inconclusive }, Verdict::max)
-    }
-
-    /// Returns each cell as a test case. An interruption is a further, inconclusive case.
+    /// Returns what decides the exit code: each cell, each update that does not pass without faults, and a further,
+    /// inconclusive case if the sweep was interrupted or no fault took effect.
     #[must_use]
     pub fn test_cases(&self, fail_on: &[FailOn]) -> Vec<Summary> {
-        let case = |grid: &Grid, cell: &Cell| {
-            let outcome = verdict(&cell.finding, self.usual_loss(grid, cell), fail_on);
-            let text =
-                || format!("{}: {}\n{}", self.mark(grid, cell).legend().1, cell.finding.explanation(), cell.replay);
-            let reasons = Vec::from_iter((outcome != Verdict::Pass).then(|| Reason { outcome, text: text() }));
-            Summary { scenario: cell.id.clone(), seconds: 0.0, outcome, reasons, section: String::new(), series: None }
-        };
-        let cells = self.updates.iter().flat_map(|grid| grid.cells.iter().map(move |cell| case(grid, cell)));
-        cells.chain(self.interrupted.then(|| Summary::incomplete(INTERRUPTED.to_owned()))).collect()
+        let usual = self.updates.iter().map(|Grid { name, without_faults, .. }| {
+            test_case(&format!("{name}/without faults"), without_faults, without_faults.failed_requests, fail_on)
+        });
+        let cells = self.updates.iter().flat_map(|grid| {
+            grid.cells.iter().map(move |cell| {
+                let mut case = test_case(&cell.id, &cell.finding, self.usual_loss(grid, cell), fail_on);
+                case.reasons.iter_mut().for_each(|reason| reason.text.extend(["\n", &cell.replay]));
+                case
+            })
+        });
+        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
+        let doubt = if self.interrupted { Some(INTERRUPTED) } else { (!has_hit).then_some(NO_HIT) };
+        let doubt = doubt.map(|text| Summary::incomplete(text.to_owned()));
+        cells.chain(usual.filter(|case| case.outcome != Verdict::Pass)).chain(doubt).collect()
     }
 }
 
-/// Returns the verdict of a run. `fail_on` can only excuse a degraded one, and excuses nothing if it is empty.
+/// Returns the verdict on one run. `fail_on` can only excuse a degraded one, and excuses nothing if it is empty.
 #[must_use]
-pub fn verdict(finding: &Finding, usual_loss: usize, fail_on: &[FailOn]) -> Verdict {
+pub fn test_case(name: &str, finding: &Finding, usual_loss: usize, fail_on: &[FailOn]) -> Summary {
     let is_chosen = fail_on.is_empty() || fail_on.iter().any(|result| result.matches(finding, usual_loss));
-    match finding.outcome.verdict() {
+    let outcome = match finding.outcome.verdict() {
         Verdict::Degraded if !is_chosen => Verdict::Pass,
         other => other,
-    }
+    };
+    let text = format!("{}: {}", Mark::of(finding, usual_loss).legend().1, finding.explanation());
+    let reasons = Vec::from_iter((finding.outcome.verdict() != Verdict::Pass).then_some(Reason { outcome, text }));
+    Summary { scenario: name.to_owned(), seconds: 0.0, outcome, reasons, section: String::new(), series: None }
 }
 
 impl Grid {
@@ -304,10 +312,15 @@ impl Grid {
         let Finding { outcome, detail, .. } = &self.without_faults;
         let usual = (*outcome > Outcome::Finished)
             .then(|| format!("Even without faults, the update {}: {detail}", Mark::of(&self.without_faults, 0).verb()));
+        let volatile = (!self.volatile.is_empty()).then(|| {
+            let (count, examples) = (self.volatile.len(), &self.volatile[..self.volatile.len().min(MAX_VOLATILE)]);
+            format!("Runs without faults differ in {count} fields, which only have to change: {}.", examples.join(", "))
+        });
         let has_pairs = self.cells.iter().any(|cell| cell.strikes.len() > 1);
         usual
             .into_iter()
             .chain(self.limits.iter().cloned())
+            .chain(volatile)
             .chain(has_pairs.then(|| "Each place shows the worst pair of faults that starts there.".to_owned()))
             .collect()
     }

@@ -16,10 +16,13 @@ pub enum Mark {
     UsualLoss,
     AddedLoss,
     TwoLeaders,
+    Intact,
     Repaired,
     RolledBack,
+    RepairedWithLoss,
     HalfDone,
     NeedsPerson,
+    RepairedWithDamage,
     Inconclusive,
     Unmet,
     Violation,
@@ -28,11 +31,11 @@ pub enum Mark {
 /// A result that a user can choose to fail on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum FailOn {
-    /// An update is left half done, and a second run does not repair it
+    /// A second run does not repair an update, or either run destroys what the update keeps
     NeedsPerson,
     /// An update is left half done
     HalfDone,
-    /// A fault during the update loses more requests than the fault and the update do separately
+    /// A fault during the update loses more requests than the fault and the update do separately, or a Service stays down
     AddedLoss,
     /// Any request is lost
     LostRequests,
@@ -50,9 +53,14 @@ impl Mark {
             (Outcome::LostRequests, _) if usual_loss > 0 && !adds_loss(finding, usual_loss) => Self::UsualLoss,
             (Outcome::LostRequests, _) => Self::AddedLoss,
             (Outcome::TwoLeaders, _) => Self::TwoLeaders,
+            (Outcome::RolledBack | Outcome::HalfDone, Some(Repair::NeedsPerson)) => Self::NeedsPerson,
+            (Outcome::RolledBack | Outcome::HalfDone, Some(Repair::RepairedWithDamage)) => Self::RepairedWithDamage,
+            (Outcome::RolledBack | Outcome::HalfDone, Some(Repair::Repaired)) if adds_loss(finding, usual_loss) => {
+                Self::RepairedWithLoss
+            }
+            (Outcome::RolledBack, _) => Self::Intact,
             (Outcome::HalfDone, Some(Repair::Repaired)) => Self::Repaired,
             (Outcome::HalfDone, Some(Repair::RolledBack)) => Self::RolledBack,
-            (Outcome::HalfDone, Some(Repair::NeedsPerson)) => Self::NeedsPerson,
             (Outcome::HalfDone, None) => Self::HalfDone,
             (Outcome::Inconclusive, _) => Self::Inconclusive,
             (Outcome::Unmet, _) => Self::Unmet,
@@ -69,10 +77,13 @@ impl Mark {
             Self::UsualLoss => ('o', "lost the usual requests"),
             Self::AddedLoss => ('x', "lost more requests"),
             Self::TwoLeaders => ('2', "two leaders wrote"),
+            Self::Intact => ('b', "failed with the old version intact"),
             Self::Repaired => ('R', "repaired by a second run"),
             Self::RolledBack => ('B', "rolled back by the repair"),
+            Self::RepairedWithLoss => ('X', "repaired, but lost more requests"),
             Self::HalfDone => ('H', "left half done"),
             Self::NeedsPerson => ('P', "needs a person"),
+            Self::RepairedWithDamage => ('D', "repaired with damage"),
             Self::Inconclusive => ('?', "inconclusive"),
             Self::Unmet => ('E', "missed an expectation"),
             Self::Violation => ('!', "broke an invariant"),
@@ -86,10 +97,13 @@ impl Mark {
             Self::NoEffect | Self::Finished => "finishes",
             Self::UsualLoss | Self::AddedLoss => "loses requests",
             Self::TwoLeaders => "is harmed by a deposed leader",
+            Self::Intact => "fails with the old version intact",
             Self::Repaired => "needs a second run",
+            Self::RepairedWithLoss => "needs a second run and loses requests",
             Self::RolledBack => "is rolled back",
             Self::HalfDone => "is left half done",
             Self::NeedsPerson => "needs a person",
+            Self::RepairedWithDamage => "is repaired with damage",
             Self::Inconclusive => "is inconclusive",
             Self::Unmet => "misses an expectation",
             Self::Violation => "breaks an invariant",
@@ -104,10 +118,10 @@ impl FailOn {
         let mark = Mark::of(finding, usual_loss);
         match self {
             // Without a second run, nothing shows that no person is needed.
-            Self::NeedsPerson => matches!(mark, Mark::NeedsPerson | Mark::HalfDone),
-            Self::HalfDone => finding.outcome == Outcome::HalfDone,
+            Self::NeedsPerson => matches!(mark, Mark::NeedsPerson | Mark::RepairedWithDamage | Mark::HalfDone),
+            Self::HalfDone => finding.outcome == Outcome::HalfDone || Self::NeedsPerson.matches(finding, usual_loss),
             Self::AddedLoss => mark == Mark::AddedLoss || adds_loss(finding, usual_loss),
-            Self::LostRequests => finding.outcome == Outcome::LostRequests || finding.failed_requests > 0,
+            Self::LostRequests => finding.has_loss(),
             Self::TwoLeaders => mark == Mark::TwoLeaders,
         }
     }
@@ -115,5 +129,5 @@ impl FailOn {
 
 /// During an update, a node has a varying share of the pods, so a loss of up to twice the usual one says nothing.
 const fn adds_loss(finding: &Finding, usual_loss: usize) -> bool {
-    finding.failed_requests > if usual_loss == 0 { 0 } else { 2 * usual_loss + CHANCE_LOSS }
+    !finding.down.is_empty() || finding.failed_requests > if usual_loss == 0 { 0 } else { 2 * usual_loss + CHANCE_LOSS }
 }

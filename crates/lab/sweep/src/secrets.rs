@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use std::sync::OnceLock;
 
 use serde_json::json;
+use squall_lab::objects::Written;
 use squall_lab::runner::Record;
+use squall_lab::scenario::command_line;
 use squall_objects::escape::visible;
 use squall_why::masking::{Masker, Origin, mask_credentials, secret_values};
 
@@ -53,9 +55,10 @@ impl Secrets {
         let Some(client) = &record.client else { return secrets };
         let attempts = || [&client.first].into_iter().chain(&client.second);
         secrets.input.extend(attempts().flat_map(|attempt| &attempt.failure).map(|failure| failure.output.clone()));
-        for (name, fields) in attempts().map(|attempt| &attempt.objects).chain([&client.before]).flatten() {
+        let snapshots = attempts().map(|attempt| &attempt.objects).chain([&client.before]);
+        for Written { name, values } in snapshots.flat_map(|snapshot| &snapshot.objects) {
             secrets.names.insert(name.clone());
-            for (path, value) in fields {
+            for (path, value) in values {
                 if name.starts_with("Secret ") && path.starts_with(".data.") {
                     secrets.values.extend(secret_values(&json!({"data": {path: value}})));
                 } else if path.ends_with(".image") || path.contains(".labels.") {
@@ -76,6 +79,20 @@ impl Secrets {
         });
         let masked = masker.mask(text, Origin::Squall);
         Vec::from_iter(masked.lines().map(|line| visible(&mask_credentials(&line.replace('\t', "    "))))).join("\n")
+    }
+
+    /// Returns a command line for a report. It is masked before it is quoted, so that the quotes stay balanced.
+    #[must_use]
+    pub fn mask_command(&self, words: &[String]) -> String {
+        // A credential may be recognizable only by the flag before it.
+        let mask = |(index, word): (usize, &String)| {
+            let before = index.checked_sub(1).map(|it| words[it].as_str());
+            let flag = before.filter(|it| it.starts_with("--") && !it.contains('='));
+            let prefix = flag.map(|flag| format!("{flag} ")).unwrap_or_default();
+            let masked = self.mask(&format!("{prefix}{word}"));
+            masked.strip_prefix(&prefix).unwrap_or(&masked).to_owned()
+        };
+        command_line::join(&Vec::from_iter(words.iter().enumerate().map(mask)))
     }
 
     /// Masks the texts of a run that quote a command or its output.

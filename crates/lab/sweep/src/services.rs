@@ -1,7 +1,9 @@
-//! Chooses the Services that get requests: those of the workloads that an update changes.
+//! Finds the Services that have ready pods, and chooses those that get requests: those of the workloads that an update
+//! changes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
+use std::time::Duration;
 
 use squall_api::core::v1::{Pod, Service};
 use squall_lab::runner::Record;
@@ -9,6 +11,9 @@ use squall_referee::history::World;
 
 /// Each Service adds to the cost of every cell.
 pub const MAX_SERVICES: usize = 4;
+
+/// Services, and the images of their ready pods.
+pub type Serving = BTreeMap<ServiceName, BTreeSet<String>>;
 
 /// The name of a Service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +53,18 @@ pub fn of_changed_workloads(record: &Record) -> Vec<ServiceName> {
     changed.into_iter().filter(|(.., pods)| seen.insert(pods.clone())).map(|(_, name, _)| name).collect()
 }
 
+/// Returns the Services that have ready pods at some time of a run.
+#[must_use]
+pub fn serving(record: &Record, time: Duration) -> Serving {
+    let world = record.history.state_at(time);
+    let with_images = |service: &Service| {
+        let name = ServiceName { namespace: service.metadata.namespace.clone(), name: service.metadata.name.clone() };
+        let containers = ready_pods(&world, service).flat_map(|pod| &pod.spec.containers);
+        (name, containers.map(|container| container.image.clone()).collect::<BTreeSet<_>>())
+    };
+    world.services().map(with_images).filter(|(_, images)| !images.is_empty()).collect()
+}
+
 /// Returns the Service that the user means by `NAME` or `NAME.NAMESPACE`. `namespace` is preferred for the first form.
 #[must_use]
 pub fn named(text: &str, namespace: &str, record: &Record) -> ServiceName {
@@ -60,12 +77,16 @@ pub fn named(text: &str, namespace: &str, record: &Record) -> ServiceName {
 
 /// Returns the UIDs of the ready pods that a Service selects.
 fn serving_pods<'a>(world: &'a World, service: &Service) -> BTreeSet<&'a str> {
+    ready_pods(world, service).map(|pod| pod.metadata.uid.as_str()).collect()
+}
+
+fn ready_pods<'a>(world: &'a World, service: &Service) -> impl Iterator<Item = &'a Pod> {
     let selector = &service.spec.selector;
-    let is_serving = |pod: &&Pod| {
+    let is_serving = move |pod: &&Pod| {
         pod.metadata.namespace == service.metadata.namespace
             && squall_api::kinds::is_pod_ready(pod)
             && !selector.is_empty()
             && selector.iter().all(|(key, value)| pod.metadata.labels.get(key) == Some(value))
     };
-    world.active_pods().filter(is_serving).map(|pod| pod.metadata.uid.as_str()).collect()
+    world.active_pods().filter(is_serving)
 }

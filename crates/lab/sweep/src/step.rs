@@ -54,7 +54,7 @@ pub fn generalize(writes: &mut [Write], other: &[Write]) {
     }
 }
 
-/// Returns the steps of a run without faults. `waits` are those of [its program](crate::race::waits).
+/// Returns the steps of a run without faults. `waits` are the periods in which its program waits.
 #[must_use]
 pub fn of_run(record: &Record, writes: Writes, waits: &[Range<Duration>]) -> Vec<Step> {
     let end = record.arms.iter().flat_map(|arm| &arm.steps).map(|step| step.to).max();

@@ -30,21 +30,24 @@ pub fn sentences(map: &Map) -> Vec<String> {
     let mut summary = Vec::from_iter(worst.map(|window| describe(map, &window)));
     summary.push(compare(map, Mark::HalfDone.verb(), |_, cell| cell.finding.outcome == Outcome::HalfDone));
     if map.cells().any(|cell| cell.finding.second_run.is_some()) {
-        summary.push(of_mark(Mark::NeedsPerson));
+        let needs_person = |_: &Grid, cell: &Cell| FailOn::NeedsPerson.matches(&cell.finding, 0);
+        summary.push(compare(map, Mark::NeedsPerson.verb(), needs_person));
+    }
+    if map.cells().any(|cell| !cell.finding.down.is_empty()) {
+        summary.push(compare(map, "leaves a Service down", |_, cell| !cell.finding.down.is_empty()));
     }
     summary.push(match map.updates.iter().any(|grid| grid.service.is_some()) {
-        true => compare(map, "loses requests", |_, cell| {
-            cell.finding.failed_requests > 0 || cell.finding.outcome == Outcome::LostRequests
-        }),
+        true => compare(map, "loses requests", |_, cell| cell.finding.has_loss()),
         false => "No requests were sent.".to_owned(),
     });
-    if marks.contains_key(&Mark::UsualLoss) {
+    if marks.contains_key(&Mark::UsualLoss) || map.updates.iter().any(|grid| grid.without_faults.has_loss()) {
         let verb = "loses more than the fault and the update do separately";
         summary.push(compare(map, verb, |grid, cell| {
             FailOn::AddedLoss.matches(&cell.finding, map.usual_loss(grid, cell))
         }));
     }
-    let rare = [Mark::RolledBack, Mark::Violation, Mark::Unmet, Mark::Inconclusive];
+    let rare =
+        [Mark::RepairedWithDamage, Mark::Intact, Mark::RolledBack, Mark::Violation, Mark::Unmet, Mark::Inconclusive];
     summary.extend(rare.into_iter().filter(|mark| marks.contains_key(mark)).map(of_mark));
     if !marks.contains_key(&Mark::Violation) && !marks.contains_key(&Mark::TwoLeaders) {
         summary.push("No invariant was broken.".to_owned());

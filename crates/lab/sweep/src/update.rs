@@ -27,6 +27,7 @@ const TRUE_TIME_RATE: u32 = 10;
 const FIRST_RESPONSE: Duration = Duration::from_secs(10);
 
 /// One arm of a scenario, without its own faults.
+#[derive(Clone)]
 pub struct Update {
     /// The name of the arm.
     pub name: String,
@@ -118,7 +119,7 @@ impl Update {
     }
 
     /// Sends requests to these Services, and to no others. An arm has one load, so each Service gets an arm.
-    pub fn send_requests(&mut self, services: &[ServiceName]) {
+    pub(crate) fn send_requests(&mut self, services: &[ServiceName]) {
         let [deployed, loaded] = ["deployed", "loaded"].map(|name| Step::Barrier(Barrier { name: name.to_owned() }));
         self.setup.arms.truncate(1);
         for arm in &mut self.setup.arms {
@@ -147,7 +148,16 @@ impl Update {
         self.stages(vec![record, Step::Client(Client { repair: Vec::new(), ..self.client.clone() })], size)
     }
 
-    /// Returns the run in which each of the client's `writes` is delayed by [`WRITE_DELAY`].
+    /// Returns the run in which the update is repeated once it has finished. Each time, it may take `within`.
+    #[must_use]
+    pub fn twice(&self, within: Duration, size: Size) -> Stages {
+        let record = Step::Record(StartRecording { record: Recording::ClientWrites });
+        // An update makes some writes, so its repair runs.
+        let client = Client { repair: self.client.steps.clone(), writes: Some(0), within, ..self.client.clone() };
+        self.stages(vec![record, Step::Client(client)], size)
+    }
+
+    /// Returns the run in which each of the client's `writes` is delayed.
     #[must_use]
     pub fn with_delayed_writes(&self, writes: usize, size: Size) -> Stages {
         let delay = |verb: &str| {

@@ -42,7 +42,7 @@ async fn only_rolling_update_is_left_half_done_and_a_cell_can_be_repeated() {
     assert!(std::fs::read_to_string(workdir.path().join("map.html")).unwrap().contains(command));
     let args = command.split_once(" sweep ").unwrap().1;
     let (first, second) = (run(&workdir, "sweep", args, 3).await, run(&workdir, "sweep", args, 3).await);
-    assert!(first[0]["verdict"]["reasons"][0]["text"].as_str().unwrap().ends_with(cell["detail"].as_str().unwrap()));
+    assert!(first[0]["verdict"]["reasons"][0]["text"].as_str().unwrap().contains(cell["detail"].as_str().unwrap()));
     assert_eq!(first[0]["historyHash"], second[0]["historyHash"]);
 }
 
@@ -190,4 +190,47 @@ async fn pairs_of_faults_raise_no_false_alarm() {
         std::fs::write(workdir.path().join("app.yaml"), manifest).unwrap();
         run(&workdir, "sweep", &format!("--cell update/{cell} -f app.yaml -- {command}"), code).await;
     }
+}
+
+#[tokio::test]
+async fn map_cell_merge_and_junit_agree_on_what_fails() {
+    let workdir = Workdir::new();
+    // Without a preStop hook, the update loses requests by itself.
+    let manifest = "{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {selector: {app: web}, ports: [port: 80]}}
+---
+{apiVersion: apps/v1, kind: Deployment, metadata: {name: web}, spec: {replicas: 2, selector: {matchLabels: {app: web}},
+  template: {metadata: {labels: {app: web}}, spec: {containers: [{name: app, image: nginx, ports: [containerPort: 80]}]}}}}";
+    std::fs::write(workdir.path().join("app.yaml"), manifest).unwrap();
+    let update = "--fault lose-response -f app.yaml -- set image deployment/web app=nginx:2";
+    for (gate, code) in [("added-loss", 0), ("lost-requests", 3)] {
+        for (command, args) in [
+            ("sweep", format!("--sample 1 --results map.json {update}")),
+            ("sweep", format!("--cell update/lose-response@1 {update}")),
+            ("merge", "map.json".to_owned()),
+        ] {
+            run(&workdir, command, &format!("--fail-on {gate} --junit junit.xml {args}"), code).await;
+            let junit = std::fs::read_to_string(workdir.path().join("junit.xml")).unwrap();
+            assert_eq!(junit.contains("<failure"), code != 0, "{args}: {junit}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn requests_count_until_the_end_of_the_second_run() {
+    let workdir = Workdir::new();
+    let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/blue-green");
+    // After the switch, the first command of a second run deletes the pods that serve.
+    let scenario = format!(
+        "{{name: n, title: t, cluster: {{lean: true}}, arms: [{{name: switch, steps: [
+            ctl: apply -f {example}/blue.yaml, await: settled, load: {{service: web, rate: 50}},
+            ctl: delete deployment web-green --ignore-not-found --cascade=foreground,
+            ctl: apply -f {example}/green.yaml, ctl: rollout status deployment web-green,
+            ctl: set selector service web color=green, ctl: delete deployment web-blue --ignore-not-found]}}]}}"
+    );
+    std::fs::write(workdir.path().join("switch.yaml"), scenario).unwrap();
+    let map = run(&workdir, "sweep", "switch.yaml --fault kill-client --fail-on added-loss", 3).await;
+    assert!(map["summary"][0].as_str().unwrap().contains("needs a second run and loses requests"), "{map}");
+    let args = "switch.yaml --fault kill-client --repair scale\tdeployments\t--all\t--replicas=0 --sample 2";
+    let map = run(&workdir, "sweep", &format!("{args} --fail-on added-loss"), 3).await;
+    assert!(map["summary"].to_string().contains("leaves a Service down"), "{map}");
 }

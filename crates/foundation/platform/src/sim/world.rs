@@ -66,7 +66,7 @@ pub fn is_simulated() -> bool {
     WORLD.get().is_some()
 }
 
-/// Lets real programs join this simulation over a [`Bridge`](super::Bridge). The caller must not have seeded `getrandom`,
+/// Lets real programs join this simulation over a [`Bridge`](crate::bridge::Bridge). The caller must not have seeded `getrandom`,
 /// because their keys are real.
 ///
 /// Now, and whenever a bridge opens, the date is set forward to `trail` before the real one. It never goes back, so a

@@ -18,6 +18,7 @@ fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
             "secret": random,
             "size": 1,
         },
+        "status": {"podIP": "127.64.1.1"},
     });
     edit(&mut last);
     let mut trace = Trace::started();
@@ -36,12 +37,11 @@ fn compared(trace: &Trace, ignored: &[&str]) -> Vec<String> {
 }
 
 #[test]
-fn compare_ignores_names_timestamps_and_order() {
-    let later = run("npqrs", |last| {
-        last["metadata"]["creationTimestamp"] = "2026-01-31T10:00:07Z".into();
-        last["spec"]["of"].as_array_mut().unwrap().reverse();
-    });
+fn compare_ignores_what_the_cluster_assigns_but_not_the_order_of_a_list() {
+    let later = run("npqrs", |last| last["metadata"]["creationTimestamp"] = "2026-01-31T10:00:07Z".into());
     assert_eq!(compared(&later, &[]), [""; 0]);
+    let reversed = run("npqrs", |last| last["spec"]["of"].as_array_mut().unwrap().reverse());
+    assert_eq!(compared(&reversed, &[])[0], "Pod list: .spec.of.0 is *, expected web-*.default");
 }
 
 #[test]
@@ -64,8 +64,11 @@ fn value_that_reads_unset_differs_from_missing_field() {
 fn steps(specs: &Value, random: &str) -> Trace {
     let specs: Vec<Value> = serde_json::from_str(&specs.to_string().replace('$', random)).unwrap();
     let mut trace = Trace::started();
+    let status = json!({"podIP": if random == "z" { "127.127.1.1" } else { "127.64.1.1" }});
     for (spec, number) in specs.iter().zip(1..) {
-        trace.push_change("explored", json!({"metadata": {"name": "a"}, "spec": spec})).settle(number);
+        trace
+            .push_change("explored", json!({"metadata": {"name": "a"}, "spec": spec, "status": status}))
+            .settle(number);
     }
     trace
 }
@@ -91,7 +94,8 @@ fn noise_is_judged_per_step_and_never_hides_the_effect_of_a_fault() {
         (json!({"a": "$"}), json!({"a": "$", "b": 1}), json!({"a": "$", "b": 1}), "pass"),
         (json!({"a": "$"}), json!({"a": "$", "b": 1}), json!({"a": "new", "b": 1}), "unverified Pod.spec.a"),
         (json!({}), json!({"ip": "127.64.0.9"}), json!({"ip": "127.127.0.9"}), "pass"),
-        (json!({}), json!({"at": "2026-01-31T10:00:00Z"}), json!({}), "unverified Pod.spec.at"),
+        (json!({}), json!({"at": "2026-01-31T10:00:00Z"}), json!({}), ".at is unset, expected 2026-01-31T10:00:00Z"),
+        (json!({}), json!({"tag": "0.127.1"}), json!({"tag": "0.127.0"}), ".tag is 0.127.0, expected 0.127.1"),
         (json!({}), json!({"a.$.$": 1, "b": 1}), json!({"a.$.$": 1, "b": 1}), "pass"),
         (json!({}), json!({"a.$.$": 1, "b": 1}), json!({"a.$.$": 1, "b": 2}), ".b is 2, expected 1"),
         (json!({}), json!({"a.$.$": 1, "b": 1}), json!({"b": 1}), ".* is unset, expected 1"),

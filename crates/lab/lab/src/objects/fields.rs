@@ -1,4 +1,4 @@
-//! Flattens an object into the fields that are compared.
+//! Flattens an object into the fields that are compared. Only [`assigned`] leaves any out.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,26 +6,10 @@ use serde_json::Value;
 
 use super::Change;
 use super::aliases::Aliases;
+use super::assigned::{self, Rule, Treatment};
 
-/// Stands for a timestamp or a message. Only the presence of such a field is recorded.
+/// Stands for a time or a message in a status. Only the presence of such a field is recorded.
 pub const OPAQUE: &str = "\0";
-/// Incidental fields, which are not compared. They record history, scheduler placement or the identity of the cluster.
-const INCIDENTAL_FIELDS: [&str; 12] = [
-    "ca.crt",
-    "collisionCount",
-    "deletionGracePeriodSeconds",
-    "deprecated.daemonset.template.generation",
-    "generation",
-    "kubectl.kubernetes.io/last-applied-configuration",
-    "nodeName",
-    "nodePort",
-    "observedGeneration",
-    "pod-template-generation",
-    "resourceVersion",
-    "volume.kubernetes.io/selected-node",
-];
-/// Name prefixes of further incidental fields and list items.
-const INCIDENTAL_PREFIXES: [&str; 2] = ["deployment.kubernetes.io/", "kube-api-access-"];
 
 /// The keys that lead to a field. A key may contain dots.
 pub type Path = Vec<String>;
@@ -34,8 +18,15 @@ pub type Fields = BTreeMap<Path, String>;
 
 /// Returns the fields of the changed object.
 pub fn of(change: &Change, aliases: &Aliases) -> Fields {
+    of_value(&normalize(change), change, aliases)
+}
+
+/// Returns the fields of a value that is derived from the changed object.
+pub(super) fn of_value(value: &Value, change: &Change, aliases: &Aliases) -> Fields {
+    let kind = change.kind.info().kind;
     let mut fields = Fields::new();
-    flatten(&normalize(change), &[], aliases, &mut fields);
+    let flattener = Flattener { change, aliases, rules: assigned::rules(kind) };
+    flattener.flatten(value, &mut Path::new(), aliases.schema_of(kind), &mut fields);
     fields
 }
 
@@ -53,6 +44,11 @@ fn normalize(change: &Change) -> Value {
     match change.kind.info().kind {
         "Node" => object["status"] = Value::Null,
         "Pod" => object["status"] = status["phase"].clone(),
+        // Each cluster has its own keys.
+        "ConfigMap" if change.meta("name") == "kube-root-ca.crt" => object["data"] = Value::Null,
+        "Secret" if object["type"] == "kubernetes.io/service-account-token" && object["data"].is_object() => {
+            ["ca.crt", "token"].into_iter().for_each(|key| object["data"][key] = Value::Null);
+        }
         _ if status["observedGeneration"].is_number() => {
             object["status"]["isOfThisGeneration"] = (status["observedGeneration"] == generation).into();
         }
@@ -62,69 +58,83 @@ fn normalize(change: &Change) -> Value {
     object
 }
 
-/// Returns whether `path` leads into user data, where fields named `message` or `generation` must be compared.
-fn is_content(path: &[String]) -> bool {
-    path.first().is_some_and(|key| key == "data" || key == "spec")
+struct Flattener<'a> {
+    change: &'a Change,
+    aliases: &'a Aliases,
+    rules: Vec<&'static Rule>,
 }
 
-fn is_incidental(path: &[String], name: &str) -> bool {
-    INCIDENTAL_FIELDS.contains(&name) && !(name == "generation" && is_content(path))
-        || INCIDENTAL_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
-}
-
-fn is_message(path: &[String]) -> bool {
-    !is_content(path) && path.last().is_some_and(|key| key == "message")
-}
-
-/// Replaces loopback addresses in `text`, because each cluster has its own address range.
-fn without_addresses(text: &str) -> String {
-    let mut replaced = String::new();
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once("127.") {
-        replaced.extend([before, "ADDRESS"]);
-        rest = after.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.');
-    }
-    replaced + rest
-}
-
-/// Returns whether `text` starts like a timestamp, such as `2026-01-31T`.
-fn is_time(text: &str) -> bool {
-    matches!(text.as_bytes(), [b'1' | b'2', _, _, _, b'-', _, _, b'-', _, _, b'T' | b' ', ..])
-}
-
-fn flatten(value: &Value, path: &[String], aliases: &Aliases, fields: &mut Fields) {
-    let mut flatten_child = |name: &str, value: &Value| {
-        if !is_incidental(path, name) {
-            flatten(value, &[path, &[aliases.apply_to(name)]].concat(), aliases, fields);
-        }
-    };
-    let key = |item: &Value| item["type"].as_str().or(item["name"].as_str()).map(str::to_owned);
-    let text = match value {
-        Value::Null => return,
-        Value::Object(all) => return all.iter().for_each(|(name, value)| flatten_child(name, value)),
-        Value::Array(items) => {
-            let keys: BTreeSet<String> = items.iter().filter_map(key).map(|key| aliases.apply_to(&key)).collect();
-            if keys.len() == items.len() {
-                return items.iter().for_each(|item| flatten_child(&key(item).unwrap_or_default(), item));
+impl Flattener<'_> {
+    /// Adds the fields of the value at `path`. `schema` is that of the value if its kind is a custom one.
+    fn flatten(&self, value: &Value, path: &mut Path, schema: &Value, fields: &mut Fields) {
+        let is_reported_time = || path.first().is_some_and(|key| key == "status") && schema["format"] == "date-time";
+        let text = match (self.treatment(path), value) {
+            (Some(Treatment::Ignored), _) | (_, Value::Null) => return,
+            (Some(Treatment::Opaque), _) => OPAQUE.to_owned(),
+            (_, Value::String(_)) if is_reported_time() => OPAQUE.to_owned(),
+            // An empty selector selects everything, and a missing one nothing. An empty `spec` means nothing special.
+            (_, Value::Object(all)) if !all.is_empty() || path.len() <= 1 => {
+                for (key, value) in all {
+                    let schema = schema["properties"].get(key).unwrap_or(&schema["additionalProperties"]);
+                    path.push(self.aliases.apply_to(key));
+                    self.flatten(value, path, schema, fields);
+                    path.pop();
+                }
+                return;
             }
-            // Sort the items, because their order only reflects timing.
-            let mut items: Vec<String> = items.iter().map(|item| joined(item, aliases)).collect();
-            items.sort();
-            format!("[{}]", items.join(", "))
+            (_, Value::Array(items)) if !items.is_empty() => {
+                return self.flatten_list(items, path, &schema["items"], fields);
+            }
+            // Only in a custom kind can one field have either type.
+            (_, Value::String(text)) if self.change.kind.is_custom() && reads_as_other_type(text) => value.to_string(),
+            (_, Value::String(text)) => self.aliases.apply_to(text),
+            (_, other) => other.to_string(),
+        };
+        fields.insert(path.clone(), text);
+    }
+
+    /// Adds the items of a list under their names, or else under their positions. The names in order are a field too.
+    fn flatten_list(&self, items: &[Value], path: &mut Path, schema: &Value, fields: &mut Fields) {
+        let is_kept = |item: &&Value| {
+            let name = item["name"].as_str().or(item["key"].as_str());
+            name.is_none_or(|name| {
+                self.treatment(&[&path[..], &[name.to_owned()]].concat()) != Some(Treatment::Ignored)
+            })
+        };
+        let mut items = Vec::from_iter(items.iter().filter(is_kept));
+        let is_ordered = self.treatment(path) != Some(Treatment::Unordered);
+        let mut flatten_item = |key: String, item: &Value, fields: &mut Fields| {
+            path.push(key);
+            self.flatten(item, path, schema, fields);
+            path.pop();
+        };
+        let name = |item: &&Value| item["type"].as_str().or(item["name"].as_str()).map(|it| self.aliases.apply_to(it));
+        let names = Vec::from_iter(items.iter().filter_map(name));
+        if BTreeSet::from_iter(&names).len() == items.len() {
+            names.iter().zip(items).for_each(|(name, item)| flatten_item(name.clone(), item, fields));
+            fields.extend((is_ordered && names.len() > 1).then(|| (path.clone(), format!("[{}]", names.join(", ")))));
+            return;
         }
-        Value::String(text) if is_time(text) || is_message(path) => OPAQUE.to_owned(),
-        Value::String(text) => aliases.apply_to(&without_addresses(text)),
-        other => other.to_string(),
-    };
-    fields.insert(path.to_owned(), text);
+        if !is_ordered {
+            items.sort_by_cached_key(|item| {
+                let mut own = Fields::new();
+                flatten_item(String::new(), item, &mut own);
+                own
+            });
+        }
+        items.into_iter().enumerate().for_each(|(index, item)| flatten_item(index.to_string(), item, fields));
+    }
+
+    fn treatment(&self, path: &[String]) -> Option<Treatment> {
+        let (_, keys, treatment) = self.rules.iter().find(|(_, keys, _)| assigned::matches(keys, path))?;
+        match treatment {
+            Treatment::IgnoredUnlessChosen if self.change.chosen.contains(keys.last()?) => None,
+            Treatment::IgnoredUnlessChosen => Some(Treatment::Ignored),
+            Treatment::Ignored | Treatment::Opaque | Treatment::Unordered => Some(*treatment),
+        }
+    }
 }
 
-fn joined(item: &Value, aliases: &Aliases) -> String {
-    let mut fields = Fields::new();
-    flatten(item, &[], aliases, &mut fields);
-    fields.retain(|_, text| text != OPAQUE);
-    let texts = fields
-        .iter()
-        .map(|(path, text)| if path.is_empty() { text.clone() } else { format!("{}={text}", dotted(path)) });
-    texts.collect::<Vec<_>>().join(" ")
+fn reads_as_other_type(text: &str) -> bool {
+    text.parse::<serde_json::Number>().is_ok() || ["true", "false", "{}", "[]"].contains(&text)
 }

@@ -1,12 +1,14 @@
 //! Follows an apiserver's journal, which is its log of all writes to the store. Provides every change, and the latest
 //! state of each object, as JSON. This covers every kind, including custom resources.
 //!
-//! [`Aliases`] and [`fields`] remove what differs between any two runs, so that their objects can be compared. `snapshot`
-//! applies them to the objects of clients.
+//! [`Aliases`] and [`fields`] remove what the cluster assigns, so that the objects of two runs can be compared. `assigned`
+//! lists those fields. `snapshot` says what clients have done to the objects, and `stale` which pods have missed a change.
 
 mod aliases;
+mod assigned;
 pub mod fields;
 mod snapshot;
+mod stale;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +26,9 @@ use tokio::sync::watch;
 
 use crate::tap::LEADER_ANNOTATION;
 pub use aliases::Aliases;
-pub use snapshot::{Snapshot, snapshots};
+pub use assigned::descriptions as assigned_fields;
+pub use snapshot::{Deletion, Snapshot, Values, Written, snapshots};
+pub use stale::StaleEntry;
 
 /// The resources that are skipped because they change continuously.
 const SKIPPED_RESOURCES: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
@@ -51,6 +55,8 @@ pub struct Change {
     pub is_new: bool,
     /// The user who made the change. Empty for objects in the journal's initial state.
     pub user: String,
+    /// The fields that the cluster usually assigns, but that a writer has chosen, such as `nodePort`.
+    pub chosen: Vec<&'static str>,
 }
 
 impl Change {
@@ -58,6 +64,11 @@ impl Change {
     #[must_use]
     pub fn meta(&self, field: &str) -> &str {
         squall_api::manifest::meta(&self.object, field)
+    }
+
+    /// Returns the reference to the object's controller.
+    fn controller(&self) -> Option<&Value> {
+        self.object["metadata"]["ownerReferences"].as_array()?.iter().find(|owner| owner["controller"] == true)
     }
 
     /// Applies the change to `state`.
@@ -131,25 +142,39 @@ async fn follow(
         let step = journal.next().await?.context("the stream ended")?;
         let mut read = read.lock();
         let (known, is_first) = (read.changes.len(), read.revision == 0);
-        match step {
-            Step::Missing(revisions) if read.revision > 0 => bail!("revisions {revisions:?} are missing"),
-            Step::Missing(_) => {}
-            Step::State => {
-                for (key, value) in journal.player().values() {
-                    let key = key.clone();
-                    let value = Some(value.clone());
-                    let author = Default::default();
-                    read.record(journal::Change { revision: 0, key, previous: None, value, author })?;
-                }
-            }
-            Step::Changed(change) => read.record(*change)?,
-        }
-        read.revision = journal.player().revision().unwrap_or(0);
+        read.play(step, journal.player())?;
         updates.send_if_modified(|()| is_first || read.changes.len() > known);
     }
 }
 
+/// Reads the journal, and returns at least the changes up to a revision.
+pub async fn changes_until(client: &Client, revision: u64) -> anyhow::Result<Vec<Change>> {
+    let mut log = ObjectLog::default();
+    let mut journal = client.journal(0, true);
+    while log.revision < revision {
+        let step = journal.next().await?.context("the stream ended")?;
+        log.play(step, journal.player())?;
+    }
+    Ok(log.changes)
+}
+
 impl ObjectLog {
+    fn play(&mut self, step: Step, player: &journal::Player) -> anyhow::Result<()> {
+        match step {
+            Step::Missing(revisions) if self.revision > 0 => bail!("revisions {revisions:?} are missing"),
+            Step::Missing(_) => {}
+            Step::State => {
+                for (key, value) in player.values() {
+                    let (key, value, author) = (key.clone(), Some(value.clone()), Default::default());
+                    self.record(journal::Change { revision: 0, key, previous: None, value, author })?;
+                }
+            }
+            Step::Changed(change) => self.record(*change)?,
+        }
+        self.revision = player.revision().unwrap_or(0);
+        Ok(())
+    }
+
     fn record(
         &mut self,
         journal::Change { revision, key, previous, value, author }: journal::Change,
@@ -161,7 +186,7 @@ impl ObjectLog {
         if object.meta().annotations.contains_key(LEADER_ANNOTATION) {
             return Ok(());
         }
-        object.meta_mut().managed_fields.clear();
+        let chosen = assigned::chosen(kind.info().kind, &std::mem::take(&mut object.meta_mut().managed_fields));
         if let Object::CustomResourceDefinition(definition) = &object {
             let spec = &definition.spec;
             let names = &definition.spec.names;
@@ -179,7 +204,7 @@ impl ObjectLog {
         let at = Instant::now();
         let object = Arc::new(object.to_json());
         let user = author.user;
-        let change = Change { revision, at, key, kind, object, is_deleted, is_new, user };
+        let change = Change { revision, at, key, kind, object, is_deleted, is_new, user, chosen };
         change.apply(&mut self.state);
         self.changes.push(change);
         Ok(())

@@ -59,9 +59,12 @@ impl Arms {
             UserActivity::Finished
         };
         let expected = join_all(arms.iter().map(|arm| arm.expectations(user_activity))).await;
+        for arm in &mut arms {
+            arm.repair(scenario.settle).await?;
+        }
         join_all(arms.iter_mut().map(ArmRunner::stop_load)).await;
         for arm in &mut arms {
-            arm.conclude(scenario.settle).await?;
+            arm.conclude(scenario).await?;
         }
         Ok(arms.into_iter().zip(expected).map(|(arm, expected)| arm.finish(expected)).collect())
     }

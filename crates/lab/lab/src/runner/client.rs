@@ -16,8 +16,11 @@ use super::faults::Directive;
 use super::launcher::Started;
 use super::writes::Writer;
 use crate::faults::CommandState;
-use crate::objects::{Snapshot, snapshots};
-use crate::scenario::{Client, Condition, Exit, Step};
+use crate::objects::{Snapshot, changes_until, snapshots};
+use crate::scenario::{Client, Condition, Exit, Scenario, Step};
+
+/// How long the load goes on after a repair has settled, with `fast` timing. The nodes hear late that a pod has gone.
+const AFTERMATH: Duration = Duration::from_millis(500);
 
 /// What a client has done.
 #[derive(Debug, Clone)]
@@ -61,8 +64,10 @@ pub(super) struct ClientRun {
     client: Client,
     from: Duration,
     to: Duration,
-    start_revision: u64,
-    failure: Option<ClientFailure>,
+    /// The revision at its start, and after each attempt that the cluster has settled from.
+    revisions: Vec<u64>,
+    /// How each attempt has ended.
+    failures: Vec<Option<ClientFailure>>,
 }
 
 impl Display for ClientFailure {
@@ -87,39 +92,51 @@ impl ArmRunner {
         match failure {
             Some(failure) if !client.optional => bail!("{failure}"),
             failure => {
-                let run =
-                    ClientRun { client: client.clone(), from, to: self.state.runner.now(), start_revision, failure };
+                let (to, revisions, failures) = (self.state.runner.now(), vec![start_revision], vec![failure]);
+                let run = ClientRun { client: client.clone(), from, to, revisions, failures };
                 self.client = client.optional.then_some(run);
                 Ok(())
             }
         }
     }
 
-    /// Hands the recorded writes to the runner. If there was a client, runs its repair, and hands over its record too.
-    pub(super) async fn conclude(&mut self, settle: Duration) -> anyhow::Result<()> {
+    /// Hands the recorded writes to the runner. Then runs the client's repair, if it needs one.
+    pub(super) async fn repair(&mut self, settle: Duration) -> anyhow::Result<()> {
         let runner = self.state.runner.clone();
         let mut writes = self.take_writes();
-        let Some(ClientRun { client, from, to, start_revision, failure }) = self.client.take() else {
+        let Some(mut run) = self.client.take() else {
             runner.writes.lock().extend(writes);
             return Ok(());
         };
         // The lab promotes Argo Rollouts as the admin too.
-        writes.retain(|write| write.writer != Writer::Client || write.at <= to);
+        writes.retain(|write| write.writer != Writer::Client || write.at <= run.to);
         let made = writes.iter().filter(|write| write.writer == Writer::Client).count();
         runner.writes.lock().extend(writes);
-        let mut revisions = vec![start_revision, self.revision().await];
-        let mut failures = vec![failure];
-        if !client.repair.is_empty() && (failures[0].is_some() || client.writes.is_some_and(|usual| usual != made)) {
+        run.revisions.push(self.revision().await);
+        let Client { repair, within, writes, .. } = &run.client;
+        if !repair.is_empty() && (run.failures[0].is_some() || writes.is_some_and(|usual| usual != made)) {
             self.state.note("repairing what the client has left".to_owned());
+            let failure = self.attempt(repair, *within).await?;
             let settling = [Step::until(Condition::AllSettled { promote: true }, settle)];
-            failures.push(match self.attempt(&client.repair, client.within).await? {
-                None => self.attempt(&settling, Duration::MAX).await?,
-                failure => failure,
-            });
-            revisions.push(self.revision().await);
+            let unsettled = self.attempt(&settling, Duration::MAX).await?;
+            tokio::time::sleep(runner.scaled(AFTERMATH)).await;
+            run.failures.push(failure.or(unsettled));
+            run.revisions.push(self.revision().await);
         }
-        let read = timeout(settle, snapshots(&runner.client, &revisions)).await;
-        let mut objects = read.unwrap_or_else(|late| Err(late.into())).context("reading the journal")?.into_iter();
+        self.client = Some(run);
+        Ok(())
+    }
+
+    /// Hands the record of the client to the runner, if there was one.
+    pub(super) async fn conclude(&mut self, scenario: &Scenario) -> anyhow::Result<()> {
+        let runner = self.state.runner.clone();
+        let Some(ClientRun { from, to, revisions, failures, .. }) = self.client.take() else { return Ok(()) };
+        let read =
+            timeout(scenario.settle, changes_until(&runner.client, revisions.last().copied().unwrap_or(0))).await;
+        let mut changes = read.unwrap_or_else(|late| Err(late.into())).context("reading the journal")?;
+        // The clients that check the store write these as the admin too.
+        changes.retain(|change| scenario.cluster.checkers == 0 || !change.key.starts_with("configmaps/default/"));
+        let mut objects = snapshots(&changes, &revisions).into_iter();
         let before = objects.next().unwrap_or_default();
         let mut attempts = failures.into_iter().zip(objects).map(|(failure, objects)| Attempt { failure, objects });
         let (first, second) = (attempts.next(), attempts.next());

@@ -159,7 +159,8 @@ impl Launcher {
 
     fn client_command(&self, program: Option<PathBuf>, args: Vec<String>) -> ClientCommand {
         let slot = self.state.slot;
-        let dir = self.state.runner.dir.clone();
+        let inputs = self.state.runner.client_options.inputs.as_ref().filter(|_| program.is_none());
+        let dir = inputs.unwrap_or(&self.state.runner.dir).clone();
         ClientCommand { program, words: args, slot, account: None, folder: dir, log: self.log() }
     }
 

@@ -51,7 +51,7 @@ pub struct RunOptions {
     pub application_driver: Option<Driver>,
 }
 
-/// What the programs of a client get.
+/// What the commands and programs of a client get.
 #[derive(Debug, Clone, Default)]
 pub struct ClientOptions {
     /// What they may use outside their sandbox. The paths are canonical.
@@ -59,6 +59,8 @@ pub struct ClientOptions {
     /// An earlier copy of the scenario's directory, to copy in its place. With it, the programs can join a simulation,
     /// which then does not repeat exactly.
     pub files: Option<PathBuf>,
+    /// The working directory of Squall's own commands, if they must read earlier copies of their files.
+    pub inputs: Option<PathBuf>,
 }
 
 impl RunOptions {

@@ -18,6 +18,7 @@ use super::record::{Note, NoteKind, Record};
 use super::timeline::{Mark, Point, Timeline};
 use super::view::{VersionPods, View};
 use super::writes::Write;
+use crate::objects::{Deletion, Snapshot, StaleEntry, Written};
 use crate::scenario::{Arm, ClusterConfig, Expectation, Images, Scenario, Step};
 use crate::wire::{Wire, encode, wire_enum, wire_json, wire_struct};
 
@@ -76,7 +77,7 @@ pub fn frame(message: &impl Wire) -> Vec<u8> {
 
 wire_struct! {
     Request { scenario, timing, mutant, dir, process_images, program_directory, client, wants_views, ending }
-    ClientOptions { access, files }
+    ClientOptions { access, files, inputs }
     ClientAccess { allow_path, allow_env, allow_network, no_sandbox }
     Continuation { scenario, dir, ending }
     Scenario { name, title, explain, cluster, limit, settle, mutant, arms, faults_may_miss, images, dir }
@@ -89,6 +90,10 @@ wire_struct! {
     }
     ClientRecord { from, to, lag, before, first, second }
     Attempt { failure, objects }
+    Snapshot { objects, completed_jobs, deletions, stale }
+    Written { name, values }
+    Deletion { name, is_loss }
+    StaleEntry { workload, object, key }
     ClientFailure { text, output, is_interrupted }
     Timeline { points, marks }
     Point { at, ready, active, available }

@@ -6,7 +6,7 @@
 //! `run` and `random` turn their flags into jobs, which `batch` runs. A `job` is one scenario under one seed, and
 //! `shrink` finds the faults that cause its failure. `outputs` writes the results.
 //!
-//! `sweep` repeats an update with each fault at each step. `sweep_inputs` reads that update, and `sweeper` runs its scenarios.
+//! `sweep` repeats an update with each fault at each step. `sweep_inputs` reads that update and the flags.
 
 mod batch;
 mod job;
@@ -18,7 +18,6 @@ mod run;
 mod shrink;
 mod sweep;
 mod sweep_inputs;
-mod sweeper;
 
 pub use job::print_note;
 pub use replay::REPLAY_START_TIMEOUT;

@@ -153,11 +153,7 @@ fn render(
 
 /// Returns `Ok` if every run passed. Otherwise, fails with the exit code of the worst outcome.
 pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
-    exit_with(runs.iter().map(|run| run.outcome).max().unwrap_or(Outcome::Pass))
-}
-
-/// Fails with the exit code of an outcome other than a pass.
-fn exit_with(outcome: Outcome) -> Result<(), Failure> {
+    let outcome = runs.iter().map(|run| run.outcome).max().unwrap_or(Outcome::Pass);
     if outcome == Outcome::Pass { Ok(()) } else { Err(Failure::silent().with_code(outcome.exit_code())) }
 }
 
@@ -176,11 +172,19 @@ pub fn finish_map(
         None => squall_sweep::text::text(map).lines().for_each(line),
     }
     write(args.report.as_ref(), || Ok(squall_sweep::html::html(map)))?;
-    let outcome = missing.iter().map(|run| run.outcome).fold(map.verdict(fail_on), Outcome::max);
     let cases = Vec::from_iter(map.test_cases(fail_on).into_iter().chain(missing));
-    write(args.junit.as_ref(), || Ok(junit::junit(&cases)))?;
+    let verdict = verdict(&cases);
+    write_junit(cases, args, fail_on)?;
     write(args.results.as_ref(), || serde_json::to_string(map).map_err(Failure::error))?;
-    exit_with(outcome)
+    verdict
+}
+
+/// Writes the test cases of a sweep, if `--junit` asks for them. A result that the user has chosen to fail on is a failure.
+pub fn write_junit(mut cases: Vec<Summary>, args: &ReportArgs, fail_on: &[FailOn]) -> Result<(), Failure> {
+    for case in cases.iter_mut().filter(|case| case.outcome == Outcome::Degraded && !fail_on.is_empty()) {
+        case.outcome = Outcome::Fail;
+    }
+    write(args.junit.as_ref(), || Ok(junit::junit(&cases)))
 }
 
 /// Prints one row for each run. The row of a run that did not pass includes the first reason for its verdict.

@@ -1,21 +1,27 @@
-//! Turns the flags of `squall chaos sweep` into the updates to sweep.
+//! Turns the flags of `squall chaos sweep` into the updates to sweep, and its settings.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::Context;
 use clap::CommandFactory;
-use squall_lab::scenario::{Ctl, Exit, Program, Step, command_line};
+use squall_cluster::own_name;
+use squall_lab::scenario::{Ctl, Exit, Program, Step};
+use squall_lab::series::Series;
 use squall_server::flags::ClientAccess;
+use squall_sweep::cell::Afterwards;
 use squall_sweep::secrets::Secrets;
+use squall_sweep::step::Writes;
 use squall_sweep::subject::{Manifests, Subject, chapter};
+use squall_sweep::sweeper::{Requests, Settings};
 use squall_sweep::update::Update;
 
 use super::find;
-use super::run::{check_images_of, select_arm};
+use super::run::{DEFAULT_SEED, check_images_of, mutant_of, select_arm};
 use crate::cli::{Cli, Global, SweepArgs};
 use crate::cluster_selection::names_an_entry;
 use crate::failure::Failure;
+use crate::inputs::checksum;
 use crate::run_cluster;
 
 /// How long a command may take in virtual time, and a program in real time.
@@ -54,6 +60,37 @@ pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<
         }
     }
     Ok(updates)
+}
+
+/// Returns the settings for sweeping these updates.
+pub fn settings(args: &SweepArgs, global: &Global, updates: &[Update]) -> Result<Settings, Failure> {
+    let arguments = arguments(args, global.namespace.as_deref());
+    let selection = Vec::from_iter(arguments.iter().cloned().chain(args.quick.then(|| "--quick".to_owned())));
+    Ok(Settings {
+        command: format!("{} chaos sweep", own_name()),
+        series: Series::new(checksum(&selection), args.shard),
+        arguments,
+        backend: args.backend,
+        seed: args.seed.unwrap_or(DEFAULT_SEED),
+        mutant: mutant_of(&updates.first().context("there is no update")?.setup, args.mutant.as_deref())?,
+        access: access(args)?,
+        faults: args.fault.clone(),
+        duration: args.duration,
+        writes: if args.all_writes { Writes::All } else { Writes::Decisions },
+        requests: match &args.service {
+            Some(name) => Requests::Service(name.clone()),
+            None if args.update.is_empty() => Requests::OfScenario,
+            None => Requests::ChangedWorkloads,
+        },
+        timeout: args.timeout,
+        afterwards: match (&args.repair, args.no_repair) {
+            (_, true) => Afterwards::Nothing,
+            (Some(_), false) => Afterwards::Repair,
+            (None, false) => Afterwards::Repeat,
+        },
+        ignored: args.ignore.clone(),
+        secrets: secrets(args),
+    })
 }
 
 async fn subject(args: &SweepArgs, global: &Global) -> Result<Subject, Failure> {
@@ -115,7 +152,7 @@ fn step_of_line(line: &str) -> Result<Step, Failure> {
 }
 
 /// Returns what the user allows a program, with canonical paths.
-pub fn access(args: &SweepArgs) -> anyhow::Result<ClientAccess> {
+fn access(args: &SweepArgs) -> anyhow::Result<ClientAccess> {
     let canonical = |path: &PathBuf| path.canonicalize().with_context(|| format!("--allow-path {}", path.display()));
     if let Some(name) = args.access.allow_env.iter().find(|name| std::env::var_os(name).is_none()) {
         anyhow::bail!("--allow-env: the variable {} is not set", name.split('=').next().unwrap_or_default());
@@ -125,7 +162,7 @@ pub fn access(args: &SweepArgs) -> anyhow::Result<ClientAccess> {
 }
 
 /// Returns the secret values that the user passes to the client.
-pub fn secrets(args: &SweepArgs) -> Secrets {
+fn secrets(args: &SweepArgs) -> Secrets {
     let mut secrets = Secrets::default();
     args.access.allow_env.iter().flat_map(std::env::var).for_each(|value| secrets.add(&value));
     for words in
@@ -137,7 +174,7 @@ pub fn secrets(args: &SweepArgs) -> Secrets {
 }
 
 /// Returns the arguments that determine what happens in a cell.
-pub fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
+fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
     let mut words = Vec::from_iter(args.scenario.clone());
     let single = [
         ("--arm", args.arm.clone()),
@@ -166,19 +203,6 @@ pub fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
     words.extend(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));
     words.extend(args.update.iter().cloned());
     words
-}
-
-/// Returns a command line for a report. It is masked before it is quoted, so that the quotes stay balanced.
-pub fn masked_line(words: &[String], secrets: &Secrets) -> String {
-    // A credential may be recognizable only by the flag before it.
-    let mask = |(index, word): (usize, &String)| {
-        let flag =
-            index.checked_sub(1).map(|it| words[it].as_str()).filter(|it| it.starts_with("--") && !it.contains('='));
-        let prefix = flag.map(|flag| format!("{flag} ")).unwrap_or_default();
-        let masked = secrets.mask(&format!("{prefix}{word}"));
-        masked.strip_prefix(&prefix).unwrap_or(&masked).to_owned()
-    };
-    command_line::join(&Vec::from_iter(words.iter().enumerate().map(mask)))
 }
 
 #[cfg(test)]

@@ -1,0 +1,96 @@
+//! The ways in which a run can end otherwise than it should, and the sentence for each.
+
+use std::fmt::{self, Display};
+
+use squall_lab::objects::StaleEntry;
+use squall_lab::objects::fields::OPAQUE;
+
+use crate::services::ServiceName;
+
+/// A longer value is not shown, and neither is one with several lines.
+const MAX_VALUE_LEN: usize = 80;
+
+/// One thing that is wrong. The variants are in the order in which they are reported.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Difference {
+    /// The state of a Helm release, which explains the other differences.
+    Release {
+        name: String,
+        actual: String,
+        expected: String,
+    },
+    /// A Service has no ready pod.
+    Down(ServiceName),
+    /// A Service has a ready pod with an image of the other version.
+    Image(ServiceName, String),
+    LeftOver(String),
+    /// No counterpart of this Job has completed.
+    WorkNotDone(String),
+    Stale(StaleEntry),
+    Missing(String),
+    /// There are too many or too few objects with a made-up name.
+    Count {
+        name: String,
+        actual: usize,
+        expected: usize,
+    },
+    Value {
+        name: String,
+        path: String,
+        actual: Option<String>,
+        expected: Option<String>,
+    },
+    /// Two entries of Secrets should have the same random value.
+    Unshared(String, String),
+    /// A field whose value is new in every run should have changed.
+    Unchanged {
+        name: String,
+        path: String,
+    },
+    /// Such a field should have kept its value.
+    Changed {
+        name: String,
+        path: String,
+    },
+}
+
+impl Difference {
+    /// Returns whether an object that should exist has other contents.
+    pub const fn is_of_value(&self) -> bool {
+        matches!(self, Self::Value { .. } | Self::Unchanged { .. } | Self::Changed { .. })
+    }
+}
+
+impl Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let is_shown = |value: &str| value != OPAQUE && value.len() <= MAX_VALUE_LEN && !value.contains('\n');
+        match self {
+            Self::Release { name, actual, expected } => write!(f, "{name} is {actual}, not {expected}"),
+            Self::Down(service) => write!(f, "service/{service} is down"),
+            Self::Image(service, image) => write!(f, "service/{service} is served by {image}"),
+            Self::LeftOver(name) => write!(f, "{name} is left over"),
+            Self::WorkNotDone(name) => write!(f, "{name} has never completed"),
+            Self::Stale(StaleEntry { workload, object, key }) => {
+                write!(f, "{workload} runs with an older {key} of {object}")
+            }
+            Self::Missing(name) => write!(f, "{name} is missing"),
+            Self::Count { name, actual, expected } => write!(f, "there are {actual} of {name}, not {expected}"),
+            Self::Value { name, path, actual, expected } => match (actual, expected) {
+                (Some(actual), Some(expected)) if kind(name) != "Secret" && is_shown(actual) && is_shown(expected) => {
+                    write!(f, "{name} has {path} {actual}, not {expected}")
+                }
+                (Some(_), Some(_)) => write!(f, "{name} has another {path}"),
+                (None, _) => write!(f, "{name} lacks {path}"),
+                (Some(_), None) => write!(f, "{name} still has {path}"),
+            },
+            Self::Unshared(one, other) => write!(f, "{one} no longer equals {other}"),
+            Self::Unchanged { name, path } => write!(f, "{name} still has its old {path}"),
+            Self::Changed { name, path } => write!(f, "{name} has lost its old {path}"),
+        }
+    }
+}
+
+/// Returns the kind in a name such as `Service default/web`.
+pub fn kind(name: &str) -> &str {
+    name.split(' ').next().unwrap_or_default()
+}

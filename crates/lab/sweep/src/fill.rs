@@ -1,0 +1,157 @@
+//! Selects the cells of a sweep, runs them, and adds their results to the map.
+
+use std::collections::BTreeSet;
+use std::future::ready;
+use std::num::NonZero;
+use std::pin::pin;
+use std::time::Duration;
+
+use anyhow::ensure;
+use futures_util::{StreamExt, stream};
+use squall_lab::series::Shard;
+use squall_platform::time::Instant;
+use squall_referee::verdict::Outcome;
+
+use crate::cell::Finding;
+use crate::map::Map;
+use crate::plan::{self, Plan, QUICK_SAMPLE, Strike};
+use crate::row::ClientKind;
+use crate::sweeper::{CellRun, Sweeper};
+
+/// Which cells run.
+#[derive(Debug, Clone, Copy)]
+pub struct Selection {
+    /// Whether the faults of the cluster are tried at only a few steps.
+    pub is_quick: bool,
+    /// Whether each cell has two faults.
+    pub has_pairs: bool,
+    /// The most cells.
+    pub sample: Option<NonZero<usize>>,
+    /// The share of this machine.
+    pub shard: Option<Shard>,
+    /// When the sweep has started.
+    pub start: Instant,
+    /// The time from then after which no cell starts.
+    pub time_limit: Option<Duration>,
+}
+
+/// How far a sweep has come.
+#[derive(Debug, Clone, Copy)]
+pub struct Progress {
+    /// The cells that have ended.
+    pub done: usize,
+    /// Those of them that have failed.
+    pub failed: usize,
+    /// All selected cells.
+    pub wanted: usize,
+    /// An estimate of the remaining time.
+    pub left: Duration,
+}
+
+impl Sweeper {
+    /// Runs the selected cells. Only their findings are kept.
+    pub async fn fill(
+        &self,
+        map: &mut Map,
+        selection: Selection,
+        mut report: impl FnMut(Progress),
+    ) -> anyhow::Result<()> {
+        let Selection { is_quick, sample, shard, start, time_limit, .. } = selection;
+        let (rows, seed, plan) = (&self.rows, self.options.seed, self.plan(map, selection));
+        let sample = sample.map_or(plan.size(), |count| count.get().min(plan.size()));
+        map.left_out_by.extend((sample < plan.size()).then(|| format!("a sample of {sample}")));
+        let grids = &map.updates.clone();
+        let is_own = |(index, (update, strikes)): &(usize, (usize, Vec<Strike>))| {
+            shard.is_none_or(|shard| match self.client {
+                ClientKind::Commands => shard.contains(*index as u64),
+                ClientKind::Program => shard.contains(plan::shard_key(strikes, &grids[*update].steps, rows.len())),
+            })
+        };
+        let cells = || plan.shuffled(seed).take(sample).enumerate().filter(is_own).map(|(_, cell)| cell);
+        let wanted = cells().count();
+        ensure!(wanted > 0, "this shard is empty: there are too few cells for so many shards");
+        self.install(cells()).await;
+        let limit = time_limit.unwrap_or(Duration::MAX);
+        // A program may outwait a fault in real time. The cells of a quick sweep are too few to hide that at the end.
+        let is_early = |(update, strikes): &(usize, Vec<Strike>)| {
+            let may_wait = |it: &Strike| {
+                rows[it.fault].length() > Some(Duration::from_secs(1)) && !grids[*update].steps[it.step].is_after_client
+            };
+            is_quick && time_limit.is_none() && self.client == ClientKind::Program && strikes.iter().any(may_wait)
+        };
+        let ordered = cells().filter(is_early).chain(cells().filter(|cell| !is_early(cell)));
+        let admitted = stream::iter(ordered).then(|cell| async { (cell, self.capacity.admit().await) });
+        let runs =
+            admitted.take_while(|_| ready(start.elapsed() < limit)).map(|((update, strikes), slot)| async move {
+                let grid = &grids[update];
+                let is_too_late =
+                    |it: &Strike| rows[it.fault].fault.is_on_client() && grid.steps[it.step].is_after_client;
+                if matches!(strikes.as_slice(), [strike] if is_too_late(strike)) {
+                    return (update, strikes, (grid.without_faults.after_client(), Vec::new()));
+                }
+                let run = self.run_cell(update, &strikes, slot).await;
+                let failed = |error| (Finding::of_error(self.secrets.mask(&format!("{error:#}"))), Vec::new());
+                (update, strikes, run.map_or_else(failed, |run| (run.finding, run.record.differences)))
+            });
+        let mut runs = pin!(runs.buffer_unordered(self.capacity.ceiling()));
+        let (first_start, mut done, mut failed) = (Instant::now(), 0, 0);
+        while let Some((update, strikes, (finding, differences))) = runs.next().await {
+            done += 1;
+            failed += usize::from(finding.outcome.verdict() == Outcome::Fail);
+            map.add(update, strikes, finding);
+            map.differences.extend(differences);
+            let left = first_start.elapsed().mul_f64((wanted - done) as f64 / done as f64);
+            report(Progress { done, failed, wanted, left: left.min(limit.saturating_sub(start.elapsed())) });
+        }
+        map.left_out_by
+            .extend((done < wanted).then(|| format!("the time limit of {}", squall_api::duration::format(limit))));
+        self.measure_usual_losses(map).await;
+        Ok(())
+    }
+
+    /// Makes a map of one cell, and also returns the whole run of that cell.
+    pub async fn fill_one(&self, map: &mut Map, update: usize, strikes: Vec<Strike>) -> anyhow::Result<CellRun> {
+        let run = self.run_cell(update, &strikes, self.capacity.admit().await).await?;
+        map.add(update, strikes, run.finding.clone());
+        self.measure_usual_losses(map).await;
+        Ok(run)
+    }
+
+    /// Returns the cells before any sample is drawn, and records the size of the whole sweep.
+    fn plan(&self, map: &mut Map, selection: Selection) -> Plan {
+        let (rows, seed) = (&self.rows, self.options.seed);
+        let strikes = map.updates.iter().map(|grid| plan::strikes(&grid.steps, rows, self.client)).collect();
+        let mut plan = Plan { strikes, has_pairs: selection.has_pairs };
+        map.size = plan.size();
+        if selection.is_quick {
+            for (strikes, grid) in plan.strikes.iter_mut().zip(&map.updates) {
+                *strikes = plan::quick(strikes, &grid.steps, rows, seed);
+            }
+            map.left_out_by.insert(format!("--quick tries each fault of the cluster at only {QUICK_SAMPLE} steps"));
+        }
+        plan
+    }
+
+    /// Tries each fault that has lost requests without any update.
+    async fn measure_usual_losses(&self, map: &mut Map) {
+        let mut faults = BTreeSet::new();
+        for (update, grid) in map.updates.iter().enumerate() {
+            let with_loss = grid.cells.iter().filter(|cell| cell.finding.failed_requests > 0);
+            faults.extend(with_loss.flat_map(|cell| &cell.strikes).map(|strike| (update, strike.fault)));
+        }
+        let rows = faults.into_iter().map(|(update, fault)| (update, &self.rows[fault]));
+        let runs = stream::iter(rows.filter(|(_, row)| !row.needs_update()))
+            .map(|(update, row)| async move { (update, &row.name, self.loss_without_update(update, row).await) });
+        let mut runs = pin!(runs.buffered(self.capacity.ceiling()));
+        while let Some((update, name, loss)) = runs.next().await {
+            let grid = &mut map.updates[update];
+            match loss {
+                Ok(loss) => drop(grid.without_update.insert(name.clone(), loss)),
+                Err(error) => {
+                    let text = format!("{name} did not run without the update: {error:#}");
+                    grid.limits.push(self.secrets.mask(&text));
+                }
+            }
+        }
+    }
+}
