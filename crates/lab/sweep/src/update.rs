@@ -7,7 +7,7 @@ use squall_lab::faults::{ApiFault, Fault, LoseResponse};
 use squall_lab::random::with_faults;
 use squall_lab::runner::ADMINS;
 use squall_lab::scenario::{
-    Arm, Await, Barrier, Client, Condition, Drain, Expectation, FaultStep, Healing, Load, Recording, Scenario,
+    Arm, Await, Barrier, Client, Condition, Drain, Expectation, FaultStep, Healing, Load, Program, Recording, Scenario,
     StartLoad, StartRecording, Step, Trigger,
 };
 use squall_lab::tap::Position;
@@ -154,7 +154,7 @@ impl Update {
         let record = Step::Record(StartRecording { record: Recording::ClientWrites });
         // An update makes some writes, so its repair runs.
         let client = Client { repair: self.client.steps.clone(), writes: Some(0), within, ..self.client.clone() };
-        self.stages(vec![record, Step::Client(client)], size)
+        self.stages(vec![record, with_pause_before_repair(client)], size)
     }
 
     /// Returns the run in which each of the client's `writes` is delayed.
@@ -185,7 +185,10 @@ impl Update {
             Step::Fault(Box::new(FaultStep { name: format!("fault-{number}"), fault, trigger, healing }))
         });
         let record = Step::Record(StartRecording { record: Recording::ClientWrites });
-        self.stages([record].into_iter().chain(faults).chain([Step::Client(self.client.clone())]).collect(), size)
+        self.stages(
+            [record].into_iter().chain(faults).chain([with_pause_before_repair(self.client.clone())]).collect(),
+            size,
+        )
     }
 
     /// Returns the run that has the fault of a row, but no update.
@@ -223,6 +226,15 @@ impl Update {
         setup.cluster = whole.cluster.clone();
         [setup, whole]
     }
+}
+
+/// The wait for the cluster takes no real time, but a program needs its clock to move between two runs. It may put the time
+/// into a name, and kubectl refuses a second `rollout restart` within one second.
+fn with_pause_before_repair(mut client: Client) -> Step {
+    if client.repair.iter().any(|step| matches!(step, Step::Program(_))) {
+        client.repair.insert(0, Step::Program(Program { args: ["sleep", "1"].map(str::to_owned).into() }));
+    }
+    Step::Client(client)
 }
 
 fn healing(row: &Row) -> Healing {
