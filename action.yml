@@ -5,7 +5,7 @@
 #   - uses: OWNER/squall@v0.1.0
 #     with: {test: true}
 name: Squall
-description: Installs Squall, tests the upgrade to the manifests of a pull request, and optionally starts a cluster
+description: Installs Squall, tests the upgrade to the manifests of a pull request or sweeps its deploy, and optionally starts a cluster
 inputs:
   version:
     description: The release to install; defaults to the version of the action
@@ -29,6 +29,10 @@ inputs:
   args:
     description: More flags for "squall test", with quotes around values that contain spaces
     default: ""
+  sweep:
+    description: >-
+      The arguments for "squall chaos sweep", with quotes around values that contain spaces. The sweep replaces the test
+    default: ""
   offline:
     description: >-
       Whether to pass "--offline": true, false or auto. "auto" passes it for a pull request from a fork
@@ -41,11 +45,11 @@ inputs:
     description: What identifies the comment among those of Squall; defaults to the workflow, job, matrix values and step
     default: ""
   working-directory:
-    description: The directory in which to run "squall test"
+    description: The directory in which to run the test or the sweep
     default: .
 outputs:
   exit-code:
-    description: The exit code of "squall test"
+    description: The exit code of the test or the sweep
     value: ${{ steps.test.outputs.exit-code }}
   markdown:
     description: The path of the Markdown summary
@@ -82,7 +86,7 @@ runs:
         # shellcheck disable=SC2086
         "$RUNNER_TEMP/squall-program/squall" cluster up --detach --dir "$CLUSTER_DIR" $FLAGS
         echo "KUBECONFIG=$CLUSTER_DIR/kubeconfig" >>"$GITHUB_ENV"
-    - name: Test the manifests
+    - name: Test the manifests, or sweep the deploy
       id: test
       shell: bash
       working-directory: ${{ inputs.working-directory }}
@@ -94,6 +98,7 @@ runs:
         BASE: ${{ inputs.base || (github.event_name == 'pull_request' && github.base_ref) || github.event.merge_group.base_sha }}
         MANIFESTS: ${{ inputs.paths }}
         ARGS: ${{ inputs.args }}
+        SWEEP: ${{ inputs.sweep }}
         OFFLINE: ${{ inputs.offline }}
         PULL_REQUEST: ${{ github.event.pull_request.number }}
         HEAD_REPOSITORY: ${{ github.event.pull_request.head.repo.full_name }}

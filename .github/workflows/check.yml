@@ -26,7 +26,7 @@ jobs:
           - suites clusters earlier_releases interfaces
           - suites lab rollouts
           - suites manifests
-          - suites clients
+          - suites clients deploys
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:

@@ -20,6 +20,7 @@ suites! {
     clients: "run ./check suites clients",
     clusters: "run ./check suites clusters",
     decoders: "run ./check suites decoders",
+    deploys: "run ./check suites deploys",
     earlier_releases: "run ./check suites earlier_releases",
     interfaces: "run ./check suites interfaces",
     lab: "run ./check suites lab",

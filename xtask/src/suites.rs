@@ -31,7 +31,7 @@ enum Clock {
     Both,
 }
 
-pub const ALL: [Suite; 13] = [
+pub const ALL: [Suite; 14] = [
     Suite { name: "rules", source: Source::Target, clock: Clock::Real, is_in_ci: true },
     Suite { name: "scenarios", source: Source::Target, clock: Clock::Simulated, is_in_ci: true },
     Suite { name: "slow_simulations", source: Source::SlowSimulations, clock: Clock::Simulated, is_in_ci: true },
@@ -41,6 +41,7 @@ pub const ALL: [Suite; 13] = [
     Suite { name: "lab", source: Source::Target, clock: Clock::Both, is_in_ci: true },
     Suite { name: "rollouts", source: Source::Target, clock: Clock::Real, is_in_ci: true },
     Suite { name: "manifests", source: Source::Target, clock: Clock::Both, is_in_ci: false },
+    Suite { name: "deploys", source: Source::Target, clock: Clock::Real, is_in_ci: false },
     Suite { name: "simulation", source: Source::Package("simulation"), clock: Clock::Simulated, is_in_ci: true },
     Suite { name: "decoders", source: Source::Package("decoders"), clock: Clock::Simulated, is_in_ci: true },
     Suite { name: "xtask", source: Source::Package("xtask"), clock: Clock::Real, is_in_ci: true },

@@ -1,13 +1,15 @@
 """Interrupts `helm upgrade` after each of its writes to a real kube-apiserver, and compares the results with a sweep.
 
-Usage: run helm.interrupt SQUALL BINARIES CHART [FLAGS OF THE UPGRADE...]
+Usage: run helm.interrupt [--script] SQUALL BINARIES CHART [FLAGS OF THE UPGRADE...]
 
-BINARIES has etcd and kube-apiserver, which are built if they are missing. The `helm` in PATH is used.
+BINARIES has etcd and kube-apiserver, which are built if they are missing. The `helm` in PATH is used. With --script,
+examples/helm-deploy.sh runs the upgrade.
 """
 
 import contextlib
 import json
 import os
+import re
 import shlex
 import signal
 import subprocess
@@ -17,6 +19,7 @@ import threading
 import time
 import uuid
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from http import HTTPStatus
 from http.client import HTTPSConnection
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -25,6 +28,7 @@ from pathlib import Path
 from .cluster import Cluster
 
 Step = subprocess.Popen[bytes]
+SCRIPT = Path(__file__).resolve().parents[3] / "examples/helm-deploy.sh"
 
 
 def kill(step: Step) -> None:
@@ -68,7 +72,15 @@ class Proxy(ThreadingHTTPServer):
         """Listen on loopback. Writes count from 1."""
         super().__init__(("127.0.0.1", 0), Handler)
         self.cluster, self.remaining, self.strike = cluster, write, strike
-        self.struck_request = ""
+        self.struck_request, self.holder = "", b""
+
+    def is_step(self, path: str, body: bytes) -> bool:
+        """Return whether a successful write counts. That of a Lease must change its holder."""
+        if "/leases" not in path:
+            return "dryRun" not in path
+        previous = self.holder
+        self.holder = next(iter(re.findall(rb'"holderIdentity": ?"([^"]*)"', body)), previous)
+        return self.holder != previous
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -82,7 +94,7 @@ class Handler(BaseHTTPRequestHandler):
         connection: HTTPSConnection = self.server.cluster.connect()
         connection.request(self.command, self.path, body, dict(self.headers))
         response = connection.getresponse()
-        if self.command != "GET" and "dryRun" not in self.path and response.status < HTTPStatus.BAD_REQUEST:
+        if self.command != "GET" and response.status < HTTPStatus.BAD_REQUEST and self.server.is_step(self.path, body):
             self.server.remaining -= 1
             if self.server.remaining == 0:
                 self.server.struck_request = f"{self.command} {self.path.split('?')[0]}"
@@ -104,47 +116,62 @@ def on_kubernetes(
     cluster: Cluster, kubeconfig: Path, upgrade: list[str], write: int, fault: tuple[Callable[[Step], None], float]
 ) -> tuple[str, str]:
     """Return the request at which the fault struck, and the result in the words of a sweep."""
-    helm = ["helm", "--kubeconfig", str(kubeconfig), "--namespace", f"cell-{uuid.uuid4().hex}"]
-    subprocess.run([*helm, "install", *upgrade[1:3], "--create-namespace"], check=True, capture_output=True)
+    direct = {**os.environ, "KUBECONFIG": str(kubeconfig), "HELM_NAMESPACE": f"cell-{uuid.uuid4().hex}"}
+    install = ["helm", "install", *upgrade[upgrade.index("web") :][:2], "--create-namespace"]
+    subprocess.run(install, env=direct, check=True, capture_output=True)
     send, delay = fault
 
     def strike() -> None:
         send(step)
         time.sleep(delay)
 
-    with Proxy(cluster, write, strike) as proxy, tempfile.NamedTemporaryFile("w") as script:
+    with Proxy(cluster, write, strike) as proxy, tempfile.TemporaryDirectory() as directory:
         threading.Thread(target=proxy.serve_forever, args=(0.05,)).start()
-        command = [*helm, "--kube-apiserver", f"http://127.0.0.1:{proxy.server_port}", *upgrade]
-        print(shlex.join(command), file=script, flush=True)
+        script, proxied = Path(directory, "step.sh"), Path(directory, "kubeconfig")
+        script.write_text(shlex.join(upgrade))
+        proxied.write_text(re.sub(r"https://[\w.:]+", f"http://127.0.0.1:{proxy.server_port}", kubeconfig.read_text()))
         # The output ends when Helm does, which may be after its shell.
         step = subprocess.Popen(
-            ["bash", "-e", script.name], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, start_new_session=True
+            ["bash", "-e", script],
+            env={**direct, "KUBECONFIG": str(proxied), "TMPDIR": directory},
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            start_new_session=True,
         )
         step.communicate()
         proxy.shutdown()
-    history = json.loads(subprocess.check_output([*helm, "history", upgrade[1], "--output", "json"]))
-    if [revision["status"] for revision in history] == ["superseded", "deployed"]:
+
+    def states() -> list[str]:
+        history = subprocess.check_output(["helm", "history", "web", "--output", "json"], env=direct)
+        return [revision["status"] for revision in json.loads(history)]
+
+    if states() == ["superseded", "deployed"] and not proxy.holder:
         return proxy.struck_request, "finished"
-    is_repaired = subprocess.run([*helm, *upgrade], check=False, capture_output=True).returncode == 0
-    return proxy.struck_request, "repaired" if is_repaired else "needsPerson"
+    second = subprocess.run(upgrade, env=direct, check=False, capture_output=True)
+    return proxy.struck_request, "repaired" if second.returncode == 0 and states()[-1] == "deployed" else "needsPerson"
 
 
-def main(squall: str, binaries: str, chart: str, *flags: str) -> int:
+def main(program: list[str], squall: str, binaries: str, chart: str, *flags: str) -> int:
     """Compare the rows that signal the client, at each of its writes."""
-    upgrade = ["upgrade", "web", chart, *flags]
+    upgrade = [*program, "web", chart, *flags]
     faults = [f"--fault={row}" for row in ROWS]
-    sweep = [squall, "chaos", "sweep", *faults, f"--install=helm install web {chart}", "-o", "json"]
-    output = subprocess.run([*sweep, "--", "helm", *upgrade], check=False, stdout=subprocess.PIPE).stdout
+    sweep = [squall, "chaos", "sweep", *faults, f"--install=helm install web {chart}", f"--allow-path={SCRIPT}"]
+    output = subprocess.run([*sweep, "-o", "json", "--", *upgrade], check=False, stdout=subprocess.PIPE).stdout
     [grid] = json.loads(output)["updates"]
     cells = [cell for cell in grid["cells"] if grid["steps"][cell["strikes"][0]["step"]].get("byClient")]
     agreeing = 0
     with contextlib.ExitStack() as stack:
         cluster = Cluster(stack, Path(binaries).resolve())
         kubeconfig = cluster.serve(squall=None)
-        for cell in cells:
-            [strike] = cell["strikes"]
+
+        def repeat(strike: dict[str, int]) -> set[tuple[str, str]]:
             send, delays = list(ROWS.values())[strike["fault"]]
-            real = {on_kubernetes(cluster, kubeconfig, upgrade, strike["step"] + 1, (send, it)) for it in delays}
+            return {on_kubernetes(cluster, kubeconfig, upgrade, strike["step"] + 1, (send, it)) for it in delays}
+
+        # The second run of the script mostly waits for its Lease.
+        pool = stack.enter_context(ThreadPoolExecutor(3))
+        for cell, real in zip(cells, pool.map(repeat, [cell["strikes"][0] for cell in cells]), strict=True):
+            [strike] = cell["strikes"]
             # The real apiserver has no pods that could lose requests.
             swept = cell.get("secondRun", {}).get("result", cell["outcome"].replace("lostRequests", "finished"))
             position = grid["steps"][strike["step"]]["position"]
@@ -159,4 +186,5 @@ def main(squall: str, binaries: str, chart: str, *flags: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(*sys.argv[1:]) if sys.argv[3:] else __doc__)
+    words = [word for word in sys.argv[1:] if word != "--script"]
+    sys.exit(main([str(SCRIPT)] if "--script" in sys.argv else ["helm", "upgrade"], *words) if words[2:] else __doc__)

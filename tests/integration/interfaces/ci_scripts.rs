@@ -25,7 +25,7 @@ END
 printf '#!/bin/sh\necho "gh: command not found" >&2\nexit 127\n' >bin/gh
 chmod +x bin/*
 export PATH=$PWD/bin:$PATH RUNNER_TEMP=$PWD GITHUB_OUTPUT=$PWD/output GITHUB_STEP_SUMMARY=$PWD/summary
-export GITHUB_SERVER_URL=http://localhost MODE=auto STATED_BASE= BASE=main MANIFESTS= ARGS= OFFLINE=auto
+export GITHUB_SERVER_URL=http://localhost MODE=auto STATED_BASE= BASE=main MANIFESTS= ARGS= SWEEP= OFFLINE=auto
 export GITHUB_REPOSITORY=shop/app PULL_REQUEST=1 HEAD_REPOSITORY=shop/app
 commit() { git -C origin -c user.name=a -c user.email=a@localhost commit -q --allow-empty -m "$1"; }
 git init -q -b main origin
@@ -100,6 +100,22 @@ fn action_fetches_the_merge_base_and_reports_a_failure() {
         "Squall is installed. The manifests are not tested, because no input asks for it; set \"test: true\".",
         "Squall is installed. The manifests are not tested, because the input \"test\" is false.",
         "[test][--process-images][off][--][.]",
+    ];
+    assert_eq!(run(script), expected);
+}
+
+#[test]
+fn action_runs_a_sweep_in_place_of_the_test() {
+    let script = r#"
+        export SWEEP=$'--install "helm install $a ."\n-- ./deploy.sh'
+        GH_TOKEN=secret CODE=3 "$scripts/action/test" || echo "exit $?"
+        cat ../summary
+        MODE=true "$scripts/action/test" || true"#;
+    let expected = [
+        "[chaos][sweep][--install][helm install $a .][--][./deploy.sh]",
+        "exit 3",
+        "from --markdown",
+        "::error::for both a test and a sweep, use the action twice",
     ];
     assert_eq!(run(script), expected);
 }

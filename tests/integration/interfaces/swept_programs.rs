@@ -46,7 +46,9 @@ async fn only_the_careless_example_needs_a_person() {
     }
     for (script, result) in [("careless", "needsPerson"), ("careful", "repaired")] {
         let sweep = format!("chaos sweep -o json --quick -f blue.yaml --fault kill-client -- ./{script}.sh");
-        assert_eq!(results(&ctl.run(&sweep).await.unwrap())[..3], [result, result, "finished"]);
+        let output = ctl.run(&sweep).await.unwrap();
+        assert_eq!(results(&output)[..3], [result, result, "finished"]);
+        assert_eq!(output.stdout.contains("repeatedCreate"), script == "careless", "{output:?}");
     }
 }
 
@@ -66,7 +68,12 @@ async fn killed_helm_leaves_its_release_pending_until_a_rollback() {
     write(&workdir, "install.sh", "helm install web .");
     write(&workdir, "rollback.sh", "helm rollback web");
     let sweep = "chaos sweep -o json --fault kill-client --install sh\tinstall.sh";
-    let repeated = ctl.run(&format!("{sweep} -- helm upgrade web . --set a=2")).await.unwrap();
+    let files = "--markdown ../map.md --report ../map.html";
+    let repeated = ctl.run(&format!("{sweep} {files} -- helm upgrade web . --set a=2")).await.unwrap();
+    for name in ["map.md", "map.html"] {
+        let report = std::fs::read_to_string(workdir.path().join(name)).unwrap();
+        assert!(report.contains("Verified in 3 cells") && report.contains("take_lease()"), "{report}");
+    }
     assert_eq!(results(&repeated), ["needsPerson", "needsPerson", "needsPerson", "finished"]);
     for text in ["Helm release default/web is pending-upgrade", "another operation (install/upgrade/rollback)"] {
         assert!(repeated.stdout.contains(text), "{repeated:?}");

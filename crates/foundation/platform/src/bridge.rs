@@ -37,13 +37,16 @@ thread_local! {
     static WAITING: RefCell<Vec<Interest>> = const { RefCell::new(Vec::new()) };
     static BUSY_UNTIL: Cell<Option<Instant>> = const { Cell::new(None) };
     static MAX_LAG: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+    /// The task that follows the real clock, which all open bridges share.
+    static CLOCK: RefCell<Weak<JoinSet<()>>> = const { RefCell::new(Weak::new()) };
 }
 
 /// A real Unix socket whose connections lead to a simulated server. Dropping it closes them, and frees the clock.
 #[derive(Debug)]
 pub struct Bridge {
     path: PathBuf,
-    _tasks: JoinSet<()>,
+    _clock: Arc<JoinSet<()>>,
+    _forwarding: JoinSet<()>,
 }
 
 /// A task that waits for a real socket.
@@ -62,6 +65,15 @@ pub fn take_lag() -> Duration {
     MAX_LAG.take()
 }
 
+/// Lets `time` pass for the next program too. A simulation first jumps, and then blocks its thread, so it costs no CPU time.
+pub async fn pause(time: Duration) {
+    let start = std::time::Instant::now();
+    sleep(time).await;
+    while let Some(rest) = time.checked_sub(start.elapsed()) {
+        block(&mut [], rest);
+    }
+}
+
 impl Bridge {
     /// Listens at `path`, and forwards each connection to `server`.
     ///
@@ -73,10 +85,9 @@ impl Bridge {
         }
         let listener = UnixListener::bind(path)?;
         listener.set_nonblocking(true)?;
-        let mut tasks = JoinSet::new();
-        tasks.spawn(follow_real_time());
-        tasks.spawn(forward(Arc::new(listener), server));
-        Ok(Self { path: path.to_owned(), _tasks: tasks })
+        let clock = CLOCK.with_borrow(Weak::upgrade).unwrap_or_else(|| Arc::new(running(follow_real_time())));
+        CLOCK.set(Arc::downgrade(&clock));
+        Ok(Self { path: path.to_owned(), _clock: clock, _forwarding: running(forward(Arc::new(listener), server)) })
     }
 }
 
@@ -85,6 +96,12 @@ impl Drop for Bridge {
         // This fails only if the directory has been removed.
         drop(std::fs::remove_file(&self.path));
     }
+}
+
+fn running(task: impl Future<Output = ()> + Send + 'static) -> JoinSet<()> {
+    let mut tasks = JoinSet::new();
+    tasks.spawn(task);
+    tasks
 }
 
 /// Keeps the virtual clock in step with the real one. Bytes are delivered once it has reached the time of their arrival.
@@ -231,6 +248,21 @@ mod tests {
         };
         run(1, |_| None, test).unwrap();
         assert!(!path.exists());
+    }
+
+    #[test]
+    fn real_time_passes_in_a_pause_and_until_the_last_bridge_closes() {
+        const TIME: Duration = Duration::from_millis(100);
+        let test = async {
+            allow_bridges(Duration::ZERO);
+            let start = std::time::Instant::now();
+            pause(TIME).await;
+            let [first, _second] = ["first", "second"].map(|name| Bridge::open(&socket_path(name), SERVER).unwrap());
+            drop(first);
+            sleep(TIME + IDLE_STEP).await;
+            assert!(start.elapsed() + 2 * MAX_LEAD >= 2 * TIME);
+        };
+        run(1, |_| None, test).unwrap();
     }
 
     #[test]

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use squall_lab::runner::Record;
 use squall_referee::verdict::Outcome as Verdict;
 
+use crate::cause::Cause;
 use crate::secrets::Secrets;
 use crate::services;
 use crate::story::{Baseline, Trouble};
@@ -72,6 +73,9 @@ pub struct SecondRun {
     pub damage: Vec<String>,
     /// How the command failed, with its output.
     pub error: Option<String>,
+    /// Why it has not helped, if that is a cause with a known remedy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
 }
 
 /// Whether a second run helped.
@@ -97,6 +101,8 @@ pub enum Afterwards {
     Repeat,
     /// The user's repair command.
     Repair,
+    /// The deploy of a newer version, which also follows a run that has finished.
+    Next,
 }
 
 impl Outcome {
@@ -116,7 +122,16 @@ impl Finding {
     /// Judges a run. Without a baseline, the run is not compared with any other.
     pub(crate) fn of(record: &Record, baseline: Option<&Baseline>, secrets: &Secrets) -> Self {
         let trouble = record.client.as_ref().zip(baseline).and_then(|(client, baseline)| {
-            baseline.trouble(client, &record.writes, &services::serving(record, record.duration))
+            let serving = services::serving(record, record.duration);
+            match &client.overlapped {
+                Some(later) => baseline.trouble_of_overlap(
+                    client,
+                    later,
+                    &services::serving(record, client.first.settled_at),
+                    &serving,
+                ),
+                None => baseline.trouble(client, &record.writes, &serving),
+            }
         });
         let (outcome, detail) = judge(record, trouble.as_ref());
         let down = trouble.as_ref().map(|trouble| trouble.down.clone()).unwrap_or_default();
@@ -133,6 +148,12 @@ impl Finding {
                 ..run
             }),
         }
+    }
+
+    /// Returns the known cause that has kept a second run from helping.
+    #[must_use]
+    pub fn cause(&self) -> Option<&Cause> {
+        self.second_run.as_ref()?.cause.as_ref()
     }
 
     /// Returns the result of a cell that could not be run.
@@ -202,7 +223,7 @@ fn judge(record: &Record, trouble: Option<&Trouble>) -> (Outcome, String) {
     let has_settled = arms.iter().all(|arm| arm.expected.first().is_some_and(|settled| settled.instead.is_none()));
     // What a killed client has left is certain, even if it never settles or the machine was busy.
     let is_killed = record.client.iter().flat_map(|client| &client.first.failure).any(|it| it.is_interrupted);
-    let has_failed = record.client.as_ref().is_some_and(|client| client.first.failure.is_some());
+    let has_failed = record.client.as_ref().is_some_and(|it| it.first.failure.is_some() || it.overlapped.is_some());
     let in_order = [
         (Outcome::Violation, reason(Verdict::Fail).filter(|_| verdict.is_cluster_at_fault)),
         (of_client, unfinished.clone().filter(|_| is_killed && failed.is_none())),

@@ -8,9 +8,11 @@
 //!   enumerates and [`fill`] selects.
 //! - [`cell`] is the result of such a run, and `story` judges its client. `goal` compares its objects with those without
 //!   faults, after `names` has matched them, and `difference` says how they differ. [`secrets`] masks what is reported.
-//! - [`map`] collects the results, and [`mark`] classifies them. `summary` describes them, and [`text`] and [`html`] draw
-//!   them.
+//! - [`cause`] names why a second run has not helped, and [`remedy`] tries the script that cures a pending Helm release.
+//! - [`map`] collects the results, and [`mark`] classifies them. `summary` counts them, `problem` groups them by cause, and
+//!   [`text`], [`markdown`] and [`html`] draw them.
 
+pub mod cause;
 pub mod cell;
 mod difference;
 pub mod fill;
@@ -19,10 +21,13 @@ pub mod html;
 mod inputs;
 pub mod map;
 pub mod mark;
+pub mod markdown;
 mod names;
 pub mod plan;
+mod problem;
 mod race;
 mod reference;
+pub mod remedy;
 pub mod row;
 pub mod secrets;
 mod services;

@@ -18,7 +18,7 @@ use crate::plan::Strike;
 use crate::step::Step;
 
 /// What the reports say about an interrupted sweep.
-pub(crate) const INTERRUPTED: &str = "The sweep was interrupted, so it cannot pass.";
+const INTERRUPTED: &str = "The sweep was interrupted, so it cannot pass.";
 const NO_HIT: &str = "No fault found anything to hit, so the sweep proves nothing.";
 /// How many of the volatile fields a remark names.
 const MAX_VOLATILE: usize = 3;
@@ -88,6 +88,9 @@ pub struct Grid {
     pub steps: Vec<Step>,
     /// The runs with faults.
     pub cells: Vec<Cell>,
+    /// The command with which some cells have run again, as the remedy for a pending Helm release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
 }
 
 /// One run with faults.
@@ -102,6 +105,9 @@ pub struct Cell {
     pub finding: Finding,
     /// The command that repeats the run.
     pub replay: String,
+    /// What happened with the remedy of the update, if that was tried.
+    #[serde(default, rename = "withRemedy", skip_serializing_if = "Option::is_none")]
+    pub with_remedy: Option<Finding>,
 }
 
 impl Map {
@@ -118,7 +124,7 @@ impl Map {
             strikes.iter().map(|strike| format!("{}@{}", self.faults[strike.fault], strike.step + 1)).collect();
         let id = format!("{}/{}", self.updates[update].name, parts.join("+"));
         let replay = self.replay(&id, if self.backend == Backend::Processes { "--backend processes" } else { "" });
-        self.updates[update].cells.push(Cell { id, strikes, finding, replay });
+        self.updates[update].cells.push(Cell { id, strikes, finding, replay, with_remedy: None });
     }
 
     /// Returns the update and the strikes of the cell with this ID.
@@ -173,6 +179,7 @@ impl Map {
         for (update, grid) in other.updates.into_iter().enumerate() {
             let own = &mut self.updates[update];
             own.without_update.extend(grid.without_update);
+            own.remedy = own.remedy.take().or(grid.remedy);
             let columns = Vec::from_iter(grid.steps.into_iter().map(|step| own.column_of(step)));
             if columns.len() != own.steps.len() || !columns.iter().copied().eq(0..columns.len()) {
                 self.left_out_by.insert("the controllers took other steps in some shards".to_owned());
@@ -185,8 +192,15 @@ impl Map {
                     strikes if strikes == cell.strikes && !known.contains(&strikes) => {
                         self.updates[update].cells.push(cell);
                     }
-                    strikes if known.contains(&strikes) => self.updates[update].keep_worse(&strikes, cell.finding),
-                    strikes => self.add(update, strikes, cell.finding),
+                    strikes if known.contains(&strikes) => self.updates[update].keep_worse(&strikes, cell),
+                    strikes => {
+                        self.add(update, strikes, cell.finding);
+                        self.updates[update]
+                            .cells
+                            .last_mut()
+                            .into_iter()
+                            .for_each(|it| it.with_remedy.clone_from(&cell.with_remedy));
+                    }
                 }
             }
         }
@@ -218,13 +232,33 @@ impl Map {
         Mark::of(&cell.finding, self.usual_loss(grid, cell))
     }
 
-    /// Returns the first cell with each mark. The faults of the client come first.
+    /// Returns the marks of all cells.
     #[must_use]
-    pub fn examples(&self) -> BTreeMap<Mark, &Cell> {
-        let mut cells: Vec<_> =
-            self.updates.iter().flat_map(|grid| grid.cells.iter().map(|cell| (self.mark(grid, cell), cell))).collect();
-        cells.order_by_key(|(_, cell)| cell.strikes.first().map(|strike| strike.fault));
-        cells.into_iter().rev().collect()
+    pub fn marks(&self) -> BTreeSet<Mark> {
+        self.updates.iter().flat_map(|grid| grid.cells.iter().map(|cell| self.mark(grid, cell))).collect()
+    }
+
+    /// Returns the rows of a grid whose cells differ, and the others by their only mark.
+    #[must_use]
+    pub fn folded(&self, grid: &Grid) -> (Vec<usize>, BTreeMap<Mark, Vec<usize>>) {
+        let mut marks: BTreeMap<usize, BTreeSet<Mark>> = BTreeMap::new();
+        for (strike, (mark, _)) in self.shown(grid) {
+            marks.entry(strike.fault).or_default().insert(mark);
+        }
+        let (mut varying, mut uniform) = (Vec::new(), BTreeMap::<Mark, Vec<usize>>::new());
+        for (fault, marks) in marks.into_iter().filter(|(fault, _)| *fault < self.faults.len()) {
+            match marks.first().filter(|_| marks.len() == 1) {
+                Some(only) => uniform.entry(*only).or_default().push(fault),
+                None => varying.push(fault),
+            }
+        }
+        (varying, uniform)
+    }
+
+    /// Returns what the folded rows have in common, as in "o at each step".
+    #[must_use]
+    pub fn label_of_folded(&self, mark: Mark) -> String {
+        format!("{} at each {}", mark.legend().0, if self.cells().count() == self.size { "step" } else { "step tried" })
     }
 
     /// Returns the cell to show at each place. Of the pairs that start there, that is the worst.
@@ -240,7 +274,7 @@ impl Map {
         shown
     }
 
-    /// Says how many requests each fault has lost, if any.
+    /// Says how many requests each fault has lost, if any, and why the update loses some by itself.
     #[must_use]
     pub fn losses(&self, grid: &Grid) -> Vec<(&str, String)> {
         let of_row = |(fault, name): (usize, &'_ String)| {
@@ -251,7 +285,8 @@ impl Map {
             let alone = grid.without_update.get(name).map(|count| format!(", and {count} without any update"));
             Some((self.faults[fault].as_str(), range + &alone.unwrap_or_default()))
         };
-        self.faults.iter().enumerate().filter_map(of_row).collect()
+        let usual = grid.without_faults.has_loss().then(|| ("no fault", grid.without_faults.detail.clone()));
+        usual.into_iter().chain(self.faults.iter().enumerate().filter_map(of_row)).collect()
     }
 
     /// Returns what decides the exit code: each cell, each update that does not pass without faults, and a further,
@@ -268,10 +303,14 @@ impl Map {
                 case
             })
         });
-        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
-        let doubt = if self.interrupted { Some(INTERRUPTED) } else { (!has_hit).then_some(NO_HIT) };
-        let doubt = doubt.map(|text| Summary::incomplete(text.to_owned()));
+        let doubt = self.doubt().map(|text| Summary::incomplete(text.to_owned()));
         cells.chain(usual.filter(|case| case.outcome != Verdict::Pass)).chain(doubt).collect()
+    }
+
+    /// Returns why the sweep cannot pass, whatever its cells show.
+    pub(crate) fn doubt(&self) -> Option<&'static str> {
+        let has_hit = self.cells().any(|cell| cell.finding.missed_faults < cell.strikes.len());
+        if self.interrupted { Some(INTERRUPTED) } else { (!has_hit).then_some(NO_HIT) }
     }
 }
 
@@ -298,20 +337,32 @@ impl Grid {
     }
 
     /// Takes the result of another run of a cell, if it is worse.
-    fn keep_worse(&mut self, strikes: &[Strike], finding: Finding) {
+    fn keep_worse(&mut self, strikes: &[Strike], other: Cell) {
         let is_better =
-            |cell: &&mut Cell| cell.strikes == strikes && Mark::of(&cell.finding, 0) < Mark::of(&finding, 0);
+            |cell: &&mut Cell| cell.strikes == strikes && Mark::of(&cell.finding, 0) < Mark::of(&other.finding, 0);
         if let Some(cell) = self.cells.iter_mut().find(is_better) {
-            cell.finding = finding;
+            (cell.finding, cell.with_remedy) = (other.finding, other.with_remedy);
         }
+    }
+
+    /// Adds the results of the cells that have run again with the command of a remedy.
+    pub(crate) fn add_trial(&mut self, command: String, findings: Vec<(Vec<Strike>, Finding)>) {
+        let mut findings = BTreeMap::from_iter(findings);
+        self.cells.iter_mut().for_each(|cell| cell.with_remedy = findings.remove(&cell.strikes));
+        self.remedy = Some(command);
     }
 
     /// Returns what a reader of the grid must know.
     #[must_use]
     pub fn remarks(&self) -> Vec<String> {
-        let Finding { outcome, detail, .. } = &self.without_faults;
-        let usual = (*outcome > Outcome::Finished)
-            .then(|| format!("Even without faults, the update {}: {detail}", Mark::of(&self.without_faults, 0).verb()));
+        let usual = match &self.without_faults {
+            Finding { outcome: Outcome::LostRequests, failed_requests: count @ 2.., .. } => {
+                Some(format!("Even without faults, the update loses {count} requests."))
+            }
+            finding => (finding.outcome > Outcome::Finished).then(|| {
+                format!("Even without faults, the update {}: {}.", Mark::of(finding, 0).verb(), finding.detail)
+            }),
+        };
         let volatile = (!self.volatile.is_empty()).then(|| {
             let (count, examples) = (self.volatile.len(), &self.volatile[..self.volatile.len().min(MAX_VOLATILE)]);
             format!("Runs without faults differ in {count} fields, which only have to change: {}.", examples.join(", "))

@@ -35,7 +35,7 @@ pub struct Plan {
 pub fn strikes(steps: &[Step], rows: &[Row], client: ClientKind) -> Vec<Strike> {
     let all = (0..steps.len()).flat_map(|step| (0..rows.len()).map(move |fault| Strike { step, fault }));
     let concerns_client = |step: &Step| client == ClientKind::Commands || step.by_client || step.wait.is_some();
-    all.filter(|it| concerns_client(&steps[it.step]) || !rows[it.fault].fault.is_on_client()).collect()
+    all.filter(|it| concerns_client(&steps[it.step]) || !rows[it.fault].is_on_client()).collect()
 }
 
 /// Returns the strikes that hit the client, and a random sample of each row's others. Of a program's wait, only the
@@ -44,7 +44,7 @@ pub fn strikes(steps: &[Step], rows: &[Row], client: ClientKind) -> Vec<Strike> 
 pub fn quick(strikes: &[Strike], steps: &[Step], rows: &[Row], seed: u64) -> Vec<Strike> {
     let mut random = Rng::with_seed(seed);
     let hits_client =
-        |it: &Strike| rows[it.fault].fault.is_on_client() || rows[it.fault].needs_update() && steps[it.step].by_client;
+        |it: &Strike| rows[it.fault].is_on_client() || rows[it.fault].needs_update() && steps[it.step].by_client;
     let (mut chosen, others): (Vec<Strike>, Vec<Strike>) = strikes.iter().copied().partition(hits_client);
     chosen.retain(|strike| {
         let Some(wait) = steps[strike.step].wait else { return true };
@@ -136,7 +136,7 @@ mod tests {
         };
         let waits = [Some(0), Some(1), Some(1), Some(1), Some(1), Some(1), None];
         let steps = Vec::from_iter([step(true, None)].into_iter().chain(waits.map(|wait| step(false, wait))));
-        let rows = crate::row::select(&["kill-client".to_owned()], None, ClientKind::Program).unwrap();
+        let rows = crate::row::select(&["kill-client".to_owned()], &[], None, ClientKind::Program).unwrap();
         let all = strikes(&steps, &rows, ClientKind::Program);
         let columns = |strikes: &[Strike]| Vec::from_iter(strikes.iter().map(|strike| strike.step));
         assert_eq!(columns(&all), [0, 1, 2, 3, 4, 5, 6]);

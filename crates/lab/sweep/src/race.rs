@@ -71,7 +71,8 @@ mod tests {
 
     fn write(writer: Writer, position: &str, millis: u64) -> Write {
         let (at, position) = (Duration::from_millis(millis), position.parse().unwrap());
-        Write { arm: String::new(), at, position, writer, object: String::new(), created: false, replicas: None }
+        let (arm, object, replicas, lease_seconds) = Default::default();
+        Write { arm, at, position, writer, object, created: false, replicas, lease_seconds }
     }
 
     #[test]

@@ -54,7 +54,8 @@ impl Secrets {
         let mut secrets = self.clone();
         let Some(client) = &record.client else { return secrets };
         let attempts = || [&client.first].into_iter().chain(&client.second);
-        secrets.input.extend(attempts().flat_map(|attempt| &attempt.failure).map(|failure| failure.output.clone()));
+        let failures = attempts().map(|it| &it.failure).chain(client.overlapped.iter().map(|it| &it.failure));
+        secrets.input.extend(failures.flatten().map(|failure| failure.output.clone()));
         let snapshots = attempts().map(|attempt| &attempt.objects).chain([&client.before]);
         for Written { name, values } in snapshots.flat_map(|snapshot| &snapshot.objects) {
             secrets.names.insert(name.clone());

@@ -77,7 +77,8 @@ pub fn of_run(record: &Record, writes: Writes, waits: &[Range<Duration>]) -> Vec
     record.writes.iter().filter(is_step).map(step).collect()
 }
 
-fn describe(Write { position, writer, object, created, replicas, .. }: &Write) -> String {
+/// Says who writes what.
+pub(crate) fn describe(Write { position, writer, object, created, replicas, .. }: &Write) -> String {
     let writer = match writer {
         Writer::Client => "client",
         Writer::Controller => "controller",

@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 use squall_api::manifest;
 use squall_lab::scenario::{Apply, Arm, Client, ClusterConfig, Condition, Images, Objects, Scenario, Step, built_in};
 
+use crate::cell::Afterwards;
 use crate::row::ClientKind;
 use crate::update::Update;
 
@@ -89,6 +90,7 @@ impl Subject {
             name: "update".to_owned(),
             setup,
             client,
+            afterwards: Afterwards::Repeat,
             settled,
             expect: Vec::new(),
             timed_for: ClientKind::Commands,

@@ -36,6 +36,7 @@ const WAITING_SIMULATIONS: usize = 32;
 const WAITING_CLUSTERS: usize = 8;
 
 /// What determines the runs of a sweep, apart from its updates.
+#[derive(Clone)]
 pub struct Settings {
     /// The program and its subcommand, for the commands that repeat a cell.
     pub command: String,
@@ -61,8 +62,6 @@ pub struct Settings {
     pub requests: Requests,
     /// The time limit of the update, if the user has set one.
     pub timeout: Option<Duration>,
-    /// What follows an interrupted update.
-    pub afterwards: Afterwards,
     /// The kinds and fields that are not compared.
     pub ignored: Vec<String>,
     /// The secret values on the command line.
@@ -82,6 +81,8 @@ pub enum Requests {
 
 /// What the runs of a sweep have in common.
 pub struct Sweeper {
+    pub(crate) settings: Settings,
+    pub(crate) purpose: Purpose,
     pub(crate) options: RunOptions,
     pub(crate) capacity: Capacity,
     pub(crate) rows: Vec<Row>,
@@ -92,8 +93,20 @@ pub struct Sweeper {
     checkpoints: Checkpoints,
 }
 
+/// Why the updates are run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Purpose {
+    /// To draw a map.
+    Map,
+    /// To repeat some cells of another sweep, which needs neither the order of the steps nor the usual loss.
+    Trial,
+}
+
 /// An update, and what it does without faults.
 pub(crate) struct Recorded {
+    /// The update as the user has stated it.
+    pub original: Update,
+    /// The same with its requests and time limits.
     pub update: Update,
     pub steps: Vec<Step>,
     pub baseline: Baseline,
@@ -118,7 +131,8 @@ impl Sweeper {
     /// Runs each update without faults. Also returns the map, which has no cells yet. `dir` must outlive the sweeper.
     pub async fn prepare(mut updates: Vec<Update>, settings: &Settings, dir: &Path) -> anyhow::Result<(Self, Map)> {
         let client = inputs::copy(&mut updates, &dir.canonicalize()?, settings.access.clone())?;
-        let record = async |backend| Self::record_all(&updates, settings, backend, client.clone(), dir).await;
+        let record =
+            async |backend| Self::record_all(&updates, settings, Purpose::Map, backend, client.clone(), dir).await;
         let (sweeper, grids) = match record(settings.backend.unwrap_or(Backend::Simulation)).await {
             Err(error) if error.is::<NeedsProcesses>() && settings.backend.is_none() => {
                 record(Backend::Processes).await
@@ -149,9 +163,10 @@ impl Sweeper {
     }
 
     /// Runs each update without faults, for cells on this backend.
-    async fn record_all(
+    pub(crate) async fn record_all(
         updates: &[Update],
         settings: &Settings,
+        purpose: Purpose,
         backend: Backend,
         client: ClientOptions,
         dir: &Path,
@@ -166,10 +181,9 @@ impl Sweeper {
             squall_platform::linux::require("a sweep of a real program")?;
         }
         let first_backend = if has_programs { backend } else { Backend::Simulation };
-        let mut sweeper = Self::new(updates, settings, backend, client, dir)?;
+        let mut sweeper = Self::new(updates, settings, purpose, backend, client, dir)?;
         let mut grids = Vec::new();
-        for mut update in updates.iter().cloned() {
-            update.set_timing(sweeper.client);
+        for update in updates.iter().cloned() {
             let operation = format!("running {} without faults", update.name);
             let grid = sweeper.record(update, settings, first_backend).await;
             grids.push(grid.map_err(|error| match error.downcast() {
@@ -183,6 +197,7 @@ impl Sweeper {
     fn new(
         updates: &[Update],
         settings: &Settings,
+        purpose: Purpose,
         backend: Backend,
         client_options: ClientOptions,
         dir: &Path,
@@ -202,14 +217,17 @@ impl Sweeper {
             }
             (Backend::Processes, _) => Capacity::new(1, 1),
         };
+        let defaults = row::defaults(client, updates.first().map_or(Afterwards::Repeat, |update| update.afterwards));
         Ok(Self {
+            settings: settings.clone(),
+            purpose,
             options: RunOptions {
                 backend,
                 seed: settings.seed,
                 client: client_options,
                 ..RunOptions::new(client.timing(), settings.mutant.clone(), dir.to_owned())
             },
-            rows: row::select(&settings.faults, settings.duration, client).map_err(anyhow::Error::msg)?,
+            rows: row::select(&settings.faults, &defaults, settings.duration, client).map_err(anyhow::Error::msg)?,
             secrets: settings.secrets.clone(),
             updates: Vec::new(),
             checkpoints: Checkpoints::new(dir, capacity.ceiling()).keeping(updates.len() * CLUSTERS_PER_UPDATE),
@@ -226,7 +244,7 @@ impl Sweeper {
             let faults = |strikes: &[Strike]| Vec::from_iter(strikes.iter().map(|strike| strike.fault));
             let kinds: BTreeMap<_, _> = cells.map(|(update, it)| ((update, faults(&it)), (update, it))).collect();
             let install = async |(update, strikes): (usize, Vec<Strike>)| {
-                let [scenario, _] = self.stages(update, &strikes);
+                let [scenario, _] = self.updates[update].update.with(&self.places(update, &strikes), self.size);
                 let _slot = self.capacity.admit().await;
                 // The cells report any failure.
                 drop(self.checkpoints.prepare(&[Stage { scenario, files: Vec::new() }], &self.options).await);
@@ -235,8 +253,14 @@ impl Sweeper {
         }
     }
 
-    pub(crate) async fn run_cell(&self, update: usize, strikes: &[Strike], slot: Slot<'_>) -> anyhow::Result<CellRun> {
-        let (mut record, dir) = self.run_in(slot, self.stages(update, strikes), &self.options).await?;
+    pub(crate) async fn run_cell(
+        &self,
+        update: usize,
+        strikes: &[(&Row, &Step)],
+        slot: Slot<'_>,
+    ) -> anyhow::Result<CellRun> {
+        let (mut record, dir) =
+            self.run_in(slot, self.updates[update].update.with(strikes, self.size), &self.options).await?;
         let stopped = record.arms.first().and_then(|arm| arm.stopped.as_ref());
         if let Some(problem) = stopped.filter(|_| self.options.client.files.is_some() && record.client.is_none()) {
             bail!("the update has not run: {problem}");
@@ -248,17 +272,15 @@ impl Sweeper {
         Ok(CellRun { finding, record, dir })
     }
 
-    /// Returns the number of requests that the fault of a row loses without any update.
-    pub(crate) async fn loss_without_update(&self, update: usize, row: &Row) -> anyhow::Result<usize> {
-        let (record, _dir) =
-            self.run(self.updates[update].update.without_update(row, self.size), &self.options).await?;
+    /// Returns the number of requests that a run without any update loses.
+    pub(crate) async fn loss_of(&self, stages: Stages) -> anyhow::Result<usize> {
+        let (record, _dir) = self.run(stages, &self.options).await?;
         Ok(Finding::of(&record, None, &self.secrets).failed_requests)
     }
 
-    fn stages(&self, update: usize, strikes: &[Strike]) -> Stages {
-        let Recorded { update, steps, .. } = &self.updates[update];
-        let strikes = Vec::from_iter(strikes.iter().map(|it| (&self.rows[it.fault], &steps[it.step].position)));
-        update.with(&strikes, self.size)
+    /// Returns the row and the step of each strike.
+    pub(crate) fn places(&self, update: usize, strikes: &[Strike]) -> Vec<(&Row, &Step)> {
+        strikes.iter().map(|it| (&self.rows[it.fault], &self.updates[update].steps[it.step])).collect()
     }
 
     pub(crate) async fn run(&self, stages: Stages, options: &RunOptions) -> anyhow::Result<(Record, TempDir)> {

@@ -7,14 +7,15 @@ use squall_lab::faults::{ApiFault, Fault, LoseResponse};
 use squall_lab::random::with_faults;
 use squall_lab::runner::ADMINS;
 use squall_lab::scenario::{
-    Arm, Await, Barrier, Client, Condition, Drain, Expectation, FaultStep, Healing, Load, Program, Recording, Scenario,
-    StartLoad, StartRecording, Step, Trigger,
+    Arm, Await, Barrier, Client, Condition, Drain, Exit, Expectation, FaultStep, Healing, Load, Overlap, Recording,
+    Scenario, StartLoad, StartRecording, Step, Trigger,
 };
-use squall_lab::tap::Position;
 
+use crate::cell::Afterwards;
 use crate::race::WRITE_DELAY;
-use crate::row::{ClientKind, Row};
+use crate::row::{ClientKind, Effect, Row};
 use crate::services::ServiceName;
+use crate::step;
 
 /// How long the workloads must stay settled at the end. A member that has just been healed may still have news.
 /// Like the other durations here, this suits the `fast` timing.
@@ -25,6 +26,9 @@ const RATE: u32 = 50;
 const TRUE_TIME_RATE: u32 = 10;
 /// How long a Service with ready pods may take to respond.
 const FIRST_RESPONSE: Duration = Duration::from_secs(10);
+/// A program needs its clock to move between two runs. It may put the time into a name, and kubectl refuses a second
+/// `rollout restart` within one second.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
 
 /// One arm of a scenario, without its own faults.
 #[derive(Clone)]
@@ -33,8 +37,10 @@ pub struct Update {
     pub name: String,
     /// The scenario up to the start of the update. Its first arm is the one that goes on.
     pub setup: Scenario,
-    /// The remaining steps, and their repair.
+    /// The remaining steps, and the second run as their repair.
     pub client: Client,
+    /// What that second run is.
+    pub afterwards: Afterwards,
     /// What holds when the update has finished.
     pub settled: Condition,
     /// The arm's own expectations.
@@ -84,13 +90,46 @@ impl Update {
         let setup = Scenario { faults_may_miss: true, arms: vec![arm], ..scenario.clone() };
         let client = Client { optional: true, repair: steps.clone(), ..Client::new(steps, within) };
         let (settled, timed_for) = (Condition::Settled, ClientKind::Commands);
-        Ok(Self { name, setup, client, settled, expect, timed_for, has_timeout: false, settle: None })
+        let afterwards = Afterwards::Repeat;
+        Ok(Self { name, setup, client, afterwards, settled, expect, timed_for, has_timeout: false, settle: None })
+    }
+
+    /// Declares that the commands of the update are meant to fail.
+    pub fn expect_failure(&mut self) {
+        let repeated = self.client.repair.iter_mut().filter(|_| self.afterwards == Afterwards::Repeat);
+        for step in self.client.steps.iter_mut().chain(repeated) {
+            match step {
+                Step::Ctl(ctl) => ctl.exit = Exit::Failure,
+                Step::Program(program) => program.exit = Exit::Failure,
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns whether the update is meant to fail and to restore the old version.
+    pub(crate) fn is_meant_to_fail(&self) -> bool {
+        match self.client.steps.as_slice() {
+            [Step::Ctl(ctl)] => ctl.exit == Exit::Failure,
+            [Step::Program(program)] => program.exit == Exit::Failure,
+            _ => false,
+        }
+    }
+
+    /// Returns the update from the old version straight to that of the next run.
+    pub(crate) fn of_next_run(&self) -> Self {
+        let client = Client { steps: self.client.repair.clone(), ..self.client.clone() };
+        Self { client, afterwards: Afterwards::Repeat, ..self.clone() }
+    }
+
+    /// Returns the steps of the next deploy, which is never a repair command.
+    fn next_deploy(&self) -> &[Step] {
+        if self.afterwards == Afterwards::Next { &self.client.repair } else { &self.client.steps }
     }
 
     /// Returns what runs the update.
     #[must_use]
     pub fn client_kind(&self) -> ClientKind {
-        let has_program = self.client.steps.iter().any(|step| matches!(step, Step::Program(_)));
+        let has_program = has_program(&self.client.steps) || has_program(self.next_deploy());
         if has_program { ClientKind::Program } else { ClientKind::Commands }
     }
 
@@ -141,64 +180,88 @@ impl Update {
         }));
     }
 
-    /// Returns the run that lists all writes.
+    /// Returns the run that lists all writes. A newer version follows at once.
     #[must_use]
     pub fn without_faults(&self, size: Size) -> Stages {
         let record = Step::Record(StartRecording { record: Recording::Writes });
-        self.stages(vec![record, Step::Client(Client { repair: Vec::new(), ..self.client.clone() })], size)
+        let client = match self.afterwards {
+            Afterwards::Next => self.followed_by(&self.client.repair),
+            Afterwards::Nothing | Afterwards::Repeat | Afterwards::Repair => self.followed_by(&[]),
+        };
+        self.stages(vec![record, with_pause(Client { repair_after: Duration::ZERO, ..client })], size)
     }
 
     /// Returns the run in which the update is repeated once it has finished. Each time, it may take `within`.
     #[must_use]
     pub fn twice(&self, within: Duration, size: Size) -> Stages {
         let record = Step::Record(StartRecording { record: Recording::ClientWrites });
-        // An update makes some writes, so its repair runs.
-        let client = Client { repair: self.client.steps.clone(), writes: Some(0), within, ..self.client.clone() };
-        self.stages(vec![record, with_pause_before_repair(client)], size)
+        let client = Client { within, repair_after: Duration::ZERO, ..self.followed_by(&self.client.steps) };
+        self.stages(vec![record, with_pause(client)], size)
+    }
+
+    /// Returns the client with a second run that comes however the first has ended.
+    fn followed_by(&self, steps: &[Step]) -> Client {
+        // An update makes some writes, so their number is never the usual one.
+        Client { repair: steps.to_vec(), writes: Some(0), ..self.client.clone() }
     }
 
     /// Returns the run in which each of the client's `writes` is delayed.
     #[must_use]
     pub fn with_delayed_writes(&self, writes: usize, size: Size) -> Stages {
-        let delay = |verb: &str| {
-            let fault = Fault::Api(Box::new(ApiFault::delaying(ADMINS, verb, WRITE_DELAY)));
-            let (name, trigger, healing) = (format!("delay-{verb}"), Trigger::Now, Healing::AtEnd);
+        let delay = |verb: &str, kind: &str| {
+            let fault = Fault::Api(Box::new(ApiFault::delaying(ADMINS, verb, kind, WRITE_DELAY)));
+            let (name, trigger, healing) = (format!("delay-{verb}{kind}"), Trigger::Now, Healing::AtEnd);
             Step::Fault(Box::new(FaultStep { name, fault, trigger, healing }))
         };
         let record = Step::Record(StartRecording { record: Recording::ClientWrites });
         let within = self.client.within.saturating_add(WRITE_DELAY.mul_f64(writes as f64));
         let client = Step::Client(Client { repair: Vec::new(), within, ..self.client.clone() });
-        let delays = ["create", "update", "patch", "delete"].map(delay);
+        let delays = ["create", "update", "patch", "delete"]
+            .into_iter()
+            .flat_map(|verb| ["", "Lease"].map(|kind| delay(verb, kind)));
         self.stages([record].into_iter().chain(delays).chain([client]).collect(), size)
     }
 
     /// Returns the run with these faults at these writes.
     #[must_use]
-    pub fn with(&self, strikes: &[(&Row, &Position)], size: Size) -> Stages {
-        let faults = strikes.iter().zip(1..).map(|((row, position), number)| {
-            let write = (*position).clone();
-            let (fault, trigger, healing) = match &row.fault {
+    pub fn with(&self, strikes: &[(&Row, &step::Step)], size: Size) -> Stages {
+        let mut steps = vec![Step::Record(StartRecording { record: Recording::ClientWrites })];
+        let mut client = if self.afterwards == Afterwards::Next {
+            self.followed_by(self.next_deploy())
+        } else {
+            self.client.clone()
+        };
+        for ((row, step), number) in strikes.iter().zip(1..) {
+            let write = step.position.clone();
+            let (fault, trigger, healing) = match &row.effect {
+                Effect::Overlap => {
+                    // While the client waits, it has no response that could be held.
+                    let hold = row.length().filter(|_| step.by_client).unwrap_or_default();
+                    client =
+                        Client { overlap: Some(Overlap { at: write, hold }), ..self.followed_by(self.next_deploy()) };
+                    continue;
+                }
                 // This fault finds its write by itself.
-                Fault::LoseResponse(_) => (Fault::LoseResponse(LoseResponse { write }), Trigger::Now, Healing::AtEnd),
-                fault => (fault.clone(), Trigger::At(write), healing(row)),
+                Effect::Fault(Fault::LoseResponse(_)) => {
+                    (Fault::LoseResponse(LoseResponse { write }), Trigger::Now, Healing::AtEnd)
+                }
+                Effect::Fault(fault) => (fault.clone(), Trigger::At(write), healing(row)),
             };
-            Step::Fault(Box::new(FaultStep { name: format!("fault-{number}"), fault, trigger, healing }))
-        });
-        let record = Step::Record(StartRecording { record: Recording::ClientWrites });
-        self.stages(
-            [record].into_iter().chain(faults).chain([with_pause_before_repair(self.client.clone())]).collect(),
-            size,
-        )
+            steps.push(Step::Fault(Box::new(FaultStep { name: format!("fault-{number}"), fault, trigger, healing })));
+        }
+        steps.push(with_pause(client));
+        self.stages(steps, size)
     }
 
-    /// Returns the run that has the fault of a row, but no update.
+    /// Returns the run that has the fault of a row but no update, unless that fault needs one.
     #[must_use]
-    pub fn without_update(&self, row: &Row, size: Size) -> Stages {
-        let (name, fault) = ("fault-1".to_owned(), row.fault.clone());
+    pub fn without_update(&self, row: &Row, size: Size) -> Option<Stages> {
+        let (Effect::Fault(fault), false) = (&row.effect, row.needs_update()) else { return None };
+        let (name, fault) = ("fault-1".to_owned(), fault.clone());
         let step = FaultStep { name, fault, trigger: Trigger::Now, healing: healing(row) };
         let mut stages = self.stages(vec![Step::Fault(Box::new(step))], size);
         stages[1].arms.iter_mut().for_each(|arm| arm.expect.truncate(1));
-        stages
+        Some(stages)
     }
 
     fn stages(&self, steps: Vec<Step>, size: Size) -> Stages {
@@ -228,13 +291,13 @@ impl Update {
     }
 }
 
-/// The wait for the cluster takes no real time, but a program needs its clock to move between two runs. It may put the time
-/// into a name, and kubectl refuses a second `rollout restart` within one second.
-fn with_pause_before_repair(mut client: Client) -> Step {
-    if client.repair.iter().any(|step| matches!(step, Step::Program(_))) {
-        client.repair.insert(0, Step::Program(Program { args: ["sleep", "1"].map(str::to_owned).into() }));
-    }
-    Step::Client(client)
+fn with_pause(client: Client) -> Step {
+    let least = if has_program(&client.repair) { MIN_PAUSE } else { Duration::ZERO };
+    Step::Client(Client { repair_after: client.repair_after.max(least), ..client })
+}
+
+fn has_program(steps: &[Step]) -> bool {
+    steps.iter().any(|step| matches!(step, Step::Program(_)))
 }
 
 fn healing(row: &Row) -> Healing {

@@ -258,6 +258,8 @@ pub struct MergeArgs {
     pub fail_on: Vec<FailOn>,
     #[command(flatten)]
     pub outputs: ReportArgs,
+    #[command(flatten)]
+    pub map: super::MapArgs,
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,

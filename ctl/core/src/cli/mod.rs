@@ -80,7 +80,7 @@ pub use rollout::{
 pub use scope::{Scope, hide_unused_flags};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
-pub use sweep::SweepArgs;
+pub use sweep::{MapArgs, SweepArgs};
 pub use tools::{ToolArgs, definition, not_in_this_build};
 pub use top::{SortResource, TopCommand, TopNodeArgs, TopPodArgs};
 pub use ui::{UiArgs, WatchArgs};

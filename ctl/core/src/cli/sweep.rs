@@ -43,6 +43,15 @@ pub struct SweepArgs {
     /// Run nothing after an interrupted update
     #[arg(long, conflicts_with = "repair")]
     pub no_repair: bool,
+    /// Command that deploys a newer version. It follows every run, and also overlaps it
+    #[arg(long, value_name = "COMMAND", requires = "update", conflicts_with_all = ["repair", "no_repair", "pairs"])]
+    pub next: Option<String>,
+    /// How long to wait before the second run. For a program, the time is real [default: 1s for a program]
+    #[arg(long, value_name = "DURATION", value_parser = squall_api::duration::parse, conflicts_with = "no_repair")]
+    pub next_after: Option<Duration>,
+    /// The update is meant to fail and to roll back, so the goal is the old version
+    #[arg(long, requires = "update")]
+    pub expect_failure: bool,
     /// Kind or field that need not end as it does without faults, like ConfigMap.data.deployedAt
     #[arg(long, value_name = "KIND[.FIELD]")]
     pub ignore: Vec<String>,
@@ -55,7 +64,7 @@ pub struct SweepArgs {
     /// Exit with 3 only for these results [default: all]
     #[arg(long, value_name = "RESULT", value_enum, value_delimiter = ',')]
     pub fail_on: Vec<FailOn>,
-    /// Fault to try: a row of the map, or any fault of a scenario, like "kill: 1 of pods" [default: all rows]
+    /// Fault to try: a row of the map, "client" for the rows of the client, or any fault of a scenario, like "kill: 1 of pods" [default: all rows]
     #[arg(long)]
     pub fault: Vec<String>,
     /// How long the faults last [default: 3s, and 6s on a node; ten times that for a program]
@@ -80,7 +89,7 @@ pub struct SweepArgs {
     #[arg(long, value_name = "INDEX/TOTAL")]
     pub shard: Option<Shard>,
     /// Run only this cell, like deployment/kill-node@4, and report it as "chaos run" does
-    #[arg(long, value_name = "ID", conflicts_with_all = ["sample", "time_limit", "shard"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["sample", "time_limit", "shard", "markdown", "remedy"])]
     pub cell: Option<String>,
     /// Open the run of the cell in the web UI
     #[arg(long, requires = "cell", conflicts_with = "output")]
@@ -102,9 +111,25 @@ pub struct SweepArgs {
     pub mutant: Option<String>,
     #[command(flatten)]
     pub outputs: ReportArgs,
+    #[command(flatten)]
+    pub map: MapArgs,
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
     #[command(flatten)]
     pub access: ClientAccess,
+}
+
+/// The reports that only a sweep has.
+#[derive(Debug, Args)]
+pub struct MapArgs {
+    /// Print every cause, step and loss of a sweep, instead of one screen
+    #[arg(long)]
+    pub details: bool,
+    /// Write the summary of a sweep as Markdown, for a pull request
+    #[arg(long, value_name = "FILE")]
+    pub markdown: Option<PathBuf>,
+    /// Write helm-deploy.sh, the script that recovers a pending Helm release, unless the file exists
+    #[arg(long, value_name = "FILE")]
+    pub remedy: Option<PathBuf>,
 }

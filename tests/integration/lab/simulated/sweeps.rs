@@ -116,7 +116,7 @@ async fn loss_that_a_fault_causes_without_any_update_is_set_apart() {
     let map = run(&workdir, "sweep", args, 0).await;
     assert!(map["updates"][0]["withoutUpdate"]["kill-node"].as_u64().unwrap() > 0, "{map}");
     assert_eq!(outcomes(&map["updates"][0]).len(), 4);
-    let output = workdir.ctl.run("chaos merge map.json").await.unwrap();
+    let output = workdir.ctl.run("chaos merge map.json --details").await.unwrap();
     assert_eq!(output.code, 3);
     for text in ["o at each step tried", "without any update", "--quick tries"] {
         assert!(output.stdout.replace('\n', " ").contains(text), "{text}: {output:?}");
@@ -233,4 +233,43 @@ async fn requests_count_until_the_end_of_the_second_run() {
     let args = "switch.yaml --fault kill-client --repair scale\tdeployments\t--all\t--replicas=0 --sample 2";
     let map = run(&workdir, "sweep", &format!("{args} --fail-on added-loss"), 3).await;
     assert!(map["summary"].to_string().contains("leaves a Service down"), "{map}");
+}
+
+/// Returns a working directory whose files `v1.yaml` to `v3.yaml` set the ConfigMaps `a` and `b` to their version.
+fn with_versions() -> Workdir {
+    let workdir = Workdir::new();
+    for version in ["v1", "v2", "v3"] {
+        let map = |name| {
+            format!("---\n{{apiVersion: v1, kind: ConfigMap, metadata: {{name: {name}}}, data: {{a: {version}}}}}\n")
+        };
+        let extra = if version == "v2" { map("only-v2") + &map("only-v2-too") } else { String::new() };
+        std::fs::write(workdir.path().join(format!("{version}.yaml")), extra + &map("a") + &map("b")).unwrap();
+    }
+    workdir
+}
+
+#[tokio::test]
+async fn newer_version_may_end_with_or_without_the_interrupted_one_but_must_win_an_overlap() {
+    let workdir = with_versions();
+    let update = "--fail-on needs-person -f v1.yaml --next apply\t-f\tv3.yaml -- apply -f v2.yaml";
+    let map = run(&workdir, "sweep", &format!("--fault kill-client --next-after 1h {update}"), 0).await;
+    assert_eq!(outcomes(&map["updates"][0]), ["halfDone", "halfDone", "halfDone", "finished"]);
+    let map = run(&workdir, "sweep", &format!("--fault overlap {update}"), 3).await;
+    assert_eq!(outcomes(&map["updates"][0]), ["halfDone", "halfDone", "halfDone", "finished"]);
+    let second_run = &map["updates"][0]["cells"][2]["secondRun"];
+    assert_eq!(second_run["left"], serde_json::json!(["ConfigMap default/b has .data.a v2, not v3"]), "{map}");
+}
+
+#[tokio::test]
+async fn summary_names_each_cause_once_and_keeps_the_users_text_as_text() {
+    let workdir = with_versions();
+    std::fs::rename(workdir.path().join("v2.yaml"), workdir.path().join("@team<b>```.yaml")).unwrap();
+    let output =
+        workdir.ctl.run("chaos sweep --fault client --markdown map.md -- create -f @team<b>```.yaml").await.unwrap();
+    assert!(output.stdout.starts_with("DEGRADED: ") && !output.stdout.contains(" #1"), "{output:?}");
+    assert_eq!(output.stdout.matches("already exists, so the second run cannot create it").count(), 1, "{output:?}");
+    let markdown = std::fs::read_to_string(workdir.path().join("map.md")).unwrap();
+    let blocks = squall_tests::markdown::Document::parse(&markdown).code_blocks;
+    let in_code: usize = blocks.iter().map(|block| block.code.matches("@team<b>").count()).sum();
+    assert!(in_code > 0 && in_code == markdown.matches("@team").count(), "{markdown}");
 }

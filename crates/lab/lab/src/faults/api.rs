@@ -138,10 +138,10 @@ impl FaultKind for Api {
 }
 
 impl ApiFault {
-    /// Delays each request with this verb from the users of a group.
+    /// Delays each request with this verb from the users of a group. An empty kind means all but Leases and Events.
     #[must_use]
-    pub fn delaying(group: &str, verb: &str, delay: Duration) -> Self {
-        Self { group: group.to_owned(), verb: verb.to_owned(), delay, ..Self::default() }
+    pub fn delaying(group: &str, verb: &str, kind: &str, delay: Duration) -> Self {
+        Self { group: group.to_owned(), verb: verb.to_owned(), kind: kind.to_owned(), delay, ..Self::default() }
     }
 
     /// Returns the tap action for this fault, or an error if the parameters are invalid.
@@ -347,7 +347,7 @@ impl Display for ApiFault {
             Ok(Action::Close) => write!(f, "the watches of {client} are closed")?,
             Ok(Action::Lag(by)) => write!(f, "the watches of {client} lag by {by} revisions")?,
             Ok(Action::StaleList(_) | Action::Rewind(_)) => write!(f, "{client} gets stale lists")?,
-            Ok(Action::Suspend) | Err(_) => write!(f, "the requests of {client} are disrupted")?,
+            Ok(Action::Suspend | Action::HoldResponse) | Err(_) => write!(f, "the requests of {client} are disrupted")?,
         }
         let position =
             self.request.as_ref().map(Position::to_string).or(self.write.map(|number| format!("write {number}")));

@@ -25,7 +25,6 @@ use super::load::{self, StoppedLoad};
 use super::promotion::promote_pauses;
 use super::record::summarize_requests;
 use super::state::Runner;
-use super::writes::Write;
 use super::{nodes, writes};
 use crate::argo;
 use crate::faults::Commands;
@@ -50,7 +49,7 @@ pub struct ArmRunner {
     /// The reason why the current step's condition did not become true, if any.
     obstacle: Option<Obstacle>,
     /// Records the writes, once a step has asked for that.
-    tap: Option<Tap>,
+    pub(super) tap: Option<Tap>,
     /// What the last optional `client` step has done so far.
     pub(super) client: Option<ClientRun>,
 }
@@ -353,12 +352,6 @@ impl ArmRunner {
         if self.stopped_load.is_none() {
             self.stopped_load = Some(load::stop(&self.state).await);
         }
-    }
-
-    /// Ends the recording, and returns the writes.
-    pub(super) fn take_writes(&mut self) -> Vec<Write> {
-        let entries = self.tap.take().as_ref().map(Tap::take_entries).unwrap_or_default();
-        writes::list(&entries, &self.state.name, self.state.runner.start)
     }
 
     /// Returns whether the arm has conditions that must hold at the end of the run.

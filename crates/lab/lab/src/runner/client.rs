@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
+use futures_util::future::{OptionFuture, join};
 use squall_platform::bridge;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -14,10 +15,12 @@ use super::arm::{ArmRunner, is_tolerated};
 use super::arm_state::UserActivity;
 use super::faults::Directive;
 use super::launcher::Started;
-use super::writes::Writer;
+use super::overlap::{Overlapped, Peer};
+use super::writes::{self, Write, Writer};
 use crate::faults::CommandState;
 use crate::objects::{Snapshot, changes_until, snapshots};
 use crate::scenario::{Client, Condition, Exit, Scenario, Step};
+use crate::tap::{Tap, TapEntry};
 
 /// How long the load goes on after a repair has settled, with `fast` timing. The nodes hear late that a pod has gone.
 const AFTERMATH: Duration = Duration::from_millis(500);
@@ -33,19 +36,27 @@ pub struct ClientRecord {
     pub lag: Duration,
     /// The objects at its start.
     pub before: Snapshot,
-    /// The result of its steps.
+    /// The result of its steps, and of a client that has overlapped them.
     pub first: Attempt,
+    /// How that client has ended, if it has started.
+    pub overlapped: Option<Overlapped>,
     /// The result of its repair, if that has run.
     pub second: Option<Attempt>,
 }
 
 /// One run of a client.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Attempt {
     /// Why it did not complete its steps.
     pub failure: Option<ClientFailure>,
-    /// The objects once the cluster had settled.
+    /// When the cluster had settled.
+    pub settled_at: Duration,
+    /// The objects at that time.
     pub objects: Snapshot,
+    /// Whether it has written any object but a Lease. Like the next field, this needs a `record` step.
+    pub has_written: bool,
+    /// The objects that it could not create because they existed.
+    pub refused_creations: Vec<String>,
 }
 
 /// Why a client did not complete its steps.
@@ -66,8 +77,11 @@ pub(super) struct ClientRun {
     to: Duration,
     /// The revision at its start, and after each attempt that the cluster has settled from.
     revisions: Vec<u64>,
-    /// How each attempt has ended.
-    failures: Vec<Option<ClientFailure>>,
+    /// How the steps have ended.
+    failure: Option<ClientFailure>,
+    overlapped: Option<Overlapped>,
+    /// Those attempts, without their objects.
+    attempts: Vec<Attempt>,
 }
 
 impl Display for ClientFailure {
@@ -88,12 +102,20 @@ impl ArmRunner {
         let (from, start_revision) = (self.state.runner.now(), self.revision().await);
         // What an earlier client has seen does not count.
         let _ = bridge::take_lag();
-        let failure = self.attempt(&client.steps, client.within).await?;
-        match failure {
+        let peer = OptionFuture::from(client.overlap.as_ref().map(|it| Peer::prepare(self, it))).await.transpose()?;
+        let ended = CancellationToken::new();
+        let own = async {
+            let _guard = ended.drop_guard_ref();
+            self.attempt(&client.steps, client.within).await
+        };
+        let (failure, overlapped) =
+            join(own, OptionFuture::from(peer.map(|it| Box::pin(it.run(client, &ended))))).await;
+        let overlapped = overlapped.transpose()?.flatten();
+        match failure? {
             Some(failure) if !client.optional => bail!("{failure}"),
             failure => {
-                let (to, revisions, failures) = (self.state.runner.now(), vec![start_revision], vec![failure]);
-                let run = ClientRun { client: client.clone(), from, to, revisions, failures };
+                let (to, revisions, attempts) = (self.state.runner.now(), vec![start_revision], Vec::new());
+                let run = ClientRun { client: client.clone(), from, to, revisions, failure, overlapped, attempts };
                 self.client = client.optional.then_some(run);
                 Ok(())
             }
@@ -102,8 +124,10 @@ impl ArmRunner {
 
     /// Hands the recorded writes to the runner. Then runs the client's repair, if it needs one.
     pub(super) async fn repair(&mut self, settle: Duration) -> anyhow::Result<()> {
-        let runner = self.state.runner.clone();
-        let mut writes = self.take_writes();
+        let (runner, tap) = (self.state.runner.clone(), self.tap.take());
+        let take_entries = || tap.as_ref().map(Tap::take_entries).unwrap_or_default();
+        let entries = take_entries();
+        let mut writes = writes::list(&entries, &self.state.name, runner.start);
         let Some(mut run) = self.client.take() else {
             runner.writes.lock().extend(writes);
             return Ok(());
@@ -112,25 +136,46 @@ impl ArmRunner {
         writes.retain(|write| write.writer != Writer::Client || write.at <= run.to);
         let made = writes.iter().filter(|write| write.writer == Writer::Client).count();
         runner.writes.lock().extend(writes);
-        run.revisions.push(self.revision().await);
-        let Client { repair, within, writes, .. } = &run.client;
-        if !repair.is_empty() && (run.failures[0].is_some() || writes.is_some_and(|usual| usual != made)) {
-            self.state.note("repairing what the client has left".to_owned());
-            let failure = self.attempt(repair, *within).await?;
+        let (client, failure) = (run.client.clone(), run.failure.take());
+        let needs_repair = failure.is_some() || client.writes.is_some_and(|usual| usual != made);
+        self.add_attempt(&mut run, failure, &entries).await;
+        if needs_repair && !client.repair.is_empty() {
+            match client.repair.iter().any(|step| matches!(step, Step::Program(_))) {
+                true => bridge::pause(client.repair_after).await,
+                false => tokio::time::sleep(client.repair_after).await,
+            }
+            self.state.note("the second run starts".to_owned());
+            let failure = self.attempt(&client.repair, client.within).await?;
+            let entries = take_entries();
+            drop(tap);
             let settling = [Step::until(Condition::AllSettled { promote: true }, settle)];
             let unsettled = self.attempt(&settling, Duration::MAX).await?;
             tokio::time::sleep(runner.scaled(AFTERMATH)).await;
-            run.failures.push(failure.or(unsettled));
-            run.revisions.push(self.revision().await);
+            self.add_attempt(&mut run, failure.or(unsettled), &entries).await;
         }
         self.client = Some(run);
         Ok(())
     }
 
+    /// Notes an attempt that the cluster has settled from. `entries` are the requests during that attempt.
+    async fn add_attempt(&self, run: &mut ClientRun, failure: Option<ClientFailure>, entries: &[TapEntry]) {
+        run.revisions.push(self.revision().await);
+        let counts = |write: &Write| write.writer == Writer::Client && write.position.resource != "leases";
+        run.attempts.push(Attempt {
+            failure,
+            settled_at: self.state.runner.now(),
+            objects: Snapshot::default(),
+            has_written: writes::list(entries, &self.state.name, self.state.runner.start).iter().any(counts),
+            refused_creations: writes::refused_creations(entries),
+        });
+    }
+
     /// Hands the record of the client to the runner, if there was one.
     pub(super) async fn conclude(&mut self, scenario: &Scenario) -> anyhow::Result<()> {
         let runner = self.state.runner.clone();
-        let Some(ClientRun { from, to, revisions, failures, .. }) = self.client.take() else { return Ok(()) };
+        let Some(ClientRun { from, to, revisions, overlapped, attempts, .. }) = self.client.take() else {
+            return Ok(());
+        };
         let read =
             timeout(scenario.settle, changes_until(&runner.client, revisions.last().copied().unwrap_or(0))).await;
         let mut changes = read.unwrap_or_else(|late| Err(late.into())).context("reading the journal")?;
@@ -138,10 +183,11 @@ impl ArmRunner {
         changes.retain(|change| scenario.cluster.checkers == 0 || !change.key.starts_with("configmaps/default/"));
         let mut objects = snapshots(&changes, &revisions).into_iter();
         let before = objects.next().unwrap_or_default();
-        let mut attempts = failures.into_iter().zip(objects).map(|(failure, objects)| Attempt { failure, objects });
+        let mut attempts = attempts.into_iter().zip(objects).map(|(attempt, objects)| Attempt { objects, ..attempt });
         let (first, second) = (attempts.next(), attempts.next());
         let lag = bridge::take_lag();
-        *runner.client_record.lock() = first.map(|first| ClientRecord { from, to, lag, before, first, second });
+        *runner.client_record.lock() =
+            first.map(|first| ClientRecord { from, to, lag, before, first, overlapped, second });
         Ok(())
     }
 
@@ -151,7 +197,7 @@ impl ArmRunner {
     }
 
     /// Runs steps until one fails. The faults on the client end with it. An error means that the run cannot go on.
-    async fn attempt(&mut self, steps: &[Step], within: Duration) -> anyhow::Result<Option<ClientFailure>> {
+    pub(super) async fn attempt(&mut self, steps: &[Step], within: Duration) -> anyhow::Result<Option<ClientFailure>> {
         let (state, arm) = (self.state.clone(), Arc::clone(&self.arm));
         let on_client = arm.steps.iter().filter_map(Step::fault).filter(|step| step.fault.is_on_client());
         let faults: Vec<_> =

@@ -127,7 +127,7 @@ impl Launcher {
             Step::Program(program) => {
                 let workspace = self.workspace.take().map_or_else(|| Workspace::create(&cluster, &state), Ok)?;
                 let flags = self.workspace.insert(workspace).prepare(&program.args)?;
-                (cluster.start_confined(flags, &self.log())?, None, Exit::Success)
+                (cluster.start_confined(flags, &self.log())?, None, program.exit)
             }
             _ => return Ok(None),
         };
@@ -136,6 +136,13 @@ impl Launcher {
         state.commands.add(&name, process, None);
         state.note(format!("$ {step}   # {name}"));
         Ok(Some(Started { name, exit, is_in_background }))
+    }
+
+    /// Gives this launcher a copy of the files of another's programs.
+    pub async fn copy_workspace(&mut self, other: &Self) -> anyhow::Result<()> {
+        let cluster = self.state.runner.cluster.lock().await;
+        self.workspace = other.workspace.as_ref().map(|it| it.copy(&cluster, &self.state)).transpose()?;
+        Ok(())
     }
 
     /// Fails if a program has pointed its kubeconfig to another cluster.

@@ -11,7 +11,8 @@
 //! - [`by_hand`] judges a cluster that no scenario has run on.
 //! - `wakeups` decides when a condition must be checked again.
 //! - `launcher` starts the commands of an arm, and `command_exit` checks how they exited.
-//! - `client` runs several steps as one client, and `workspace` holds the files of its programs.
+//! - `client` runs several steps as one client, and `workspace` holds the files of its programs. `overlap` starts a
+//!   second client beside it.
 //! - `expectation` checks what an arm expects at its end.
 //! - `load` starts and stops the requests of an arm. `destination` finds their Service, through an `ingress` if
 //!   necessary, and `edges` runs the ingress controllers and load balancers that they pass.
@@ -56,6 +57,7 @@ mod load;
 pub mod measurement;
 mod nodes;
 mod options;
+mod overlap;
 mod program_logs;
 mod promotion;
 pub(crate) mod protocol;
@@ -75,6 +77,7 @@ pub use capacity::{Capacity, Slot};
 pub use client::{Attempt, ClientFailure, ClientRecord};
 pub use cpu::Starved;
 pub use options::{Backend, ClientOptions, FAST_TIMING_DIVISOR, RunOptions};
+pub use overlap::Overlapped;
 pub use program_logs::{ProgramLine, ProgramLog};
 pub use record::{Note, NoteKind, Record};
 pub use run::run;

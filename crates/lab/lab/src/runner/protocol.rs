@@ -13,6 +13,7 @@ use squall_server::flags::ClientAccess;
 
 use super::client::{Attempt, ClientFailure, ClientRecord};
 use super::options::{Backend, ClientOptions};
+use super::overlap::Overlapped;
 use super::program_logs::{ProgramLine, ProgramLog};
 use super::record::{Note, NoteKind, Record};
 use super::timeline::{Mark, Point, Timeline};
@@ -88,8 +89,9 @@ wire_struct! {
         duration, verdict, arms, faults, terms, notes, logs, journal, history, application, differences, writes,
         timelines, client,
     }
-    ClientRecord { from, to, lag, before, first, second }
-    Attempt { failure, objects }
+    ClientRecord { from, to, lag, before, first, overlapped, second }
+    Attempt { failure, settled_at, objects, has_written, refused_creations }
+    Overlapped { failure }
     Snapshot { objects, completed_jobs, deletions, stale }
     Written { name, values }
     Deletion { name, is_loss }

@@ -47,6 +47,13 @@ impl Workspace {
         Ok(Self { base, dir, listen: server, server, access: options.access.clone() })
     }
 
+    /// Returns a copy for another arm.
+    pub fn copy(&self, cluster: &Cluster, state: &ArmState) -> anyhow::Result<Self> {
+        let base = cluster.dir().join(WORKSPACES).join(&state.name);
+        copy_except(&self.base, &base, |_| false)?;
+        Ok(Self { base, dir: self.dir.clone(), access: self.access.clone(), ..*self })
+    }
+
     /// Returns the flags that run a program.
     pub fn prepare(&mut self, args: &[String]) -> anyhow::Result<ClientFlags> {
         let kubeconfig = self.kubeconfig()?;

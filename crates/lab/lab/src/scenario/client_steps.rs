@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use squall_api::duration;
 
 use super::command_line;
-use super::step::{Step, within};
+use super::step::{Exit, Step, within};
+use crate::tap::Position;
 
 /// Runs steps as one client. It ends at the first step that fails, and when a fault kills it.
 #[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct Client {
     /// The steps.
     #[serde(rename = "client")]
@@ -29,6 +30,25 @@ pub struct Client {
     /// The usual number of the client's writes. If `record` counts another number, `repair` runs too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub writes: Option<usize>,
+    /// The pause before `repair`. If that has a program, the time also passes in reality.
+    #[serde(default, with = "duration", skip_serializing_if = "Duration::is_zero")]
+    #[schemars(with = "String")]
+    pub repair_after: Duration,
+    /// Also runs `repair` while the steps are still going on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overlap: Option<Overlap>,
+}
+
+/// When a second client starts beside the first.
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Overlap {
+    /// The write after which it starts.
+    pub at: Position,
+    /// The response to that write is withheld until the second client has ended, but at most for this time.
+    #[serde(with = "duration")]
+    #[schemars(with = "String")]
+    pub hold: Duration,
 }
 
 /// Runs a user's program in a sandbox, as a step of a client.
@@ -39,13 +59,25 @@ pub struct Program {
     #[serde(rename = "program", with = "command_line")]
     #[schemars(with = "String")]
     pub args: Vec<String>,
+    /// The accepted exit code.
+    #[serde(default)]
+    pub exit: Exit,
 }
 
 impl Client {
     /// Returns a client that must succeed.
     #[must_use]
     pub const fn new(steps: Vec<Step>, within: Duration) -> Self {
-        Self { steps, within, optional: false, repair: Vec::new(), writes: None }
+        let repair_after = Duration::ZERO;
+        Self { steps, within, optional: false, repair: Vec::new(), writes: None, repair_after, overlap: None }
+    }
+}
+
+impl Program {
+    /// Returns a program that must succeed.
+    #[must_use]
+    pub const fn new(args: Vec<String>) -> Self {
+        Self { args, exit: Exit::Success }
     }
 }
 

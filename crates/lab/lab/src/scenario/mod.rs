@@ -51,7 +51,7 @@ use squall_referee::evidence::Floor;
 
 use crate::faults::{Fault, Victim};
 pub use argo_rollout::{ArgoRolloutCondition, ArgoState};
-pub use client_steps::{Client, Program};
+pub use client_steps::{Client, Overlap, Program};
 pub use condition::Condition;
 pub use count::Count;
 pub use expression::{Expression, ObjectsCondition};

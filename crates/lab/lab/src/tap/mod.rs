@@ -5,14 +5,16 @@
 //! replies with a *verdict*, such as "continue" or "fail with 500". A client may use any apiserver, so only this
 //! process can count its requests, for example to find its second write.
 //!
-//! - `position` identifies a request among the other requests of a client.
+//! - `position` identifies a request among the other requests of a client, and `applied` a write among the writes.
 //! - `rule` decides the verdict for each step.
 //! - `connection` exchanges steps and verdicts with the apiservers.
 
+mod applied;
 mod connection;
 mod position;
 mod rule;
 
+pub(crate) use applied::AppliedWrites;
 pub use connection::{PendingStep, Tap, TapEntry};
 pub use position::{EVENT, LEADER_ANNOTATION, Position, is_bookkeeping, is_election, is_write, name_pattern};
 pub use rule::may_conflict;

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::names::SUFFIX_ALPHABET;
 use squall_server::faults::taps::{Call, Stage, Step};
-use squall_server::identity::NODES;
 
 /// The annotation that marks a ConfigMap as a leader election record.
 pub const LEADER_ANNOTATION: &str = "control-plane.alpha.kubernetes.io/leader";
@@ -62,23 +61,6 @@ impl Position {
         Some(Self { method: method.to_owned(), resource, name, number: None })
     }
 
-    /// Returns the position of a write that has just succeeded, without the names that differ between runs. Leaves out
-    /// bookkeeping, and a kubelet's removal of a pod that another client has deleted.
-    #[must_use]
-    pub fn of_applied_write(step: &Step) -> Option<Self> {
-        let call = step.call.as_ref().filter(|call| is_write(call) && !is_bookkeeping(call))?;
-        let is_removal = call.verb == "delete" && call.groups.iter().any(|group| group == NODES);
-        if step.stage() != Stage::Done || step.code >= 400 || is_removal {
-            return None;
-        }
-        let mut position = Self::of(step)?;
-        // The names of these kinds are random, or contain a hash of something that may contain a time.
-        if matches!(call.kind.as_str(), "Pod" | "EndpointSlice" | "ReplicaSet" | "ControllerRevision") {
-            position.name = without_generated_end(step.objects.first().map_or(&call.name, |object| &object.name));
-        }
-        Some(position)
-    }
-
     /// Returns whether `other` matches this position, ignoring the occurrence number.
     #[must_use]
     pub fn matches(&self, other: &Self) -> bool {
@@ -95,7 +77,7 @@ pub(super) fn name_matches(pattern: &str, name: &str) -> bool {
 }
 
 /// Replaces the hash and the random suffix at the end of a name by `?`. What remains is the name of the workload.
-fn without_generated_end(name: &str) -> String {
+pub(super) fn without_generated_end(name: &str) -> String {
     let is_generated = |part: &str| part.len() >= 5 && part.bytes().all(|letter| SUFFIX_ALPHABET.contains(&letter));
     let mut start = name;
     while let Some((rest, _)) = start.rsplit_once('-').filter(|(_, end)| is_generated(end)) {

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_server::faults::taps::{Call, Stage, Step, Verdict};
 
+use super::applied::AppliedWrites;
 use super::position::{EVENT, Position, is_bookkeeping, is_write, name_matches};
 
 /// The HTTP status codes for an expired revision, a conflict and a timeout.
@@ -54,6 +55,8 @@ pub enum Action {
     Rewind(u64),
     /// The response to a successful write is withheld until the fault is healed, and so are the components' later writes.
     Suspend,
+    /// Like [`Self::Suspend`], but all other requests go on.
+    HoldResponse,
     /// Like [`Self::LoseResponse`], but only successful writes count toward the position.
     LoseResponseToWrite,
 }
@@ -108,6 +111,7 @@ pub struct FaultRule {
     since: Option<u64>,
     /// The requests whose responses will be replaced, as apiserver index and request ID.
     pending_responses: BTreeSet<(usize, u64)>,
+    writes: AppliedWrites,
     hits: usize,
     first_hit: String,
 }
@@ -116,8 +120,8 @@ impl FaultRule {
     /// Creates a rule that has not counted any requests.
     #[must_use]
     pub fn new(action: Action, target: Target) -> Self {
-        let (events, pending_responses) = Default::default();
-        Self { action, target, counted: 0, events, since: None, pending_responses, hits: 0, first_hit: String::new() }
+        let (events, pending_responses, writes, first_hit) = Default::default();
+        Self { action, target, counted: 0, events, since: None, pending_responses, writes, hits: 0, first_hit }
     }
 
     /// Returns how often the fault took effect, and a description of the first time.
@@ -148,7 +152,7 @@ impl FaultRule {
     pub(super) fn decide(&mut self, member: usize, step: &Step, revision: u64) -> Decision {
         let (Some(call), Some(position)) = (&step.call, Position::of(step)) else { return PASS };
         let decision = match step.stage() {
-            _ if self.action == Action::Suspend => self.suspend(call, step),
+            _ if matches!(self.action, Action::Suspend | Action::HoldResponse) => self.suspend(call, step),
             _ if self.action == Action::LoseResponseToWrite => {
                 Decision::Reply(self.is_at_write(step).then_some(Verdict::Lose(true)))
             }
@@ -224,19 +228,20 @@ impl FaultRule {
             | Action::Close
             | Action::Lag(_)
             | Action::Suspend
+            | Action::HoldResponse
             | Action::LoseResponseToWrite => PASS,
         }
     }
 
     fn is_at_write(&mut self, step: &Step) -> bool {
-        Position::of_applied_write(step).is_some_and(|position| self.is_at_position(&position, true))
+        self.writes.position(step).is_some_and(|position| self.is_at_position(&position, true))
     }
 
     fn suspend(&mut self, call: &Call, step: &Step) -> Decision {
         let is_suspended = match self.hits {
             0 => self.is_at_write(step),
             // The fault that is injected meanwhile may have to write, as the admin.
-            _ => step.stage() == Stage::Asked && call.user.starts_with("system:"),
+            _ => self.action == Action::Suspend && step.stage() == Stage::Asked && call.user.starts_with("system:"),
         };
         if is_suspended { Decision::Wait(Until::Healed) } else { PASS }
     }

@@ -87,9 +87,17 @@ impl Run {
     fn record(&self) -> ClientRecord {
         let mut all = snapshots(&self.changes, &self.marks).into_iter();
         let before = all.next().unwrap();
-        let mut attempts = all.map(|objects| Attempt { failure: None, objects });
+        let mut attempts = all.map(|objects| Attempt { objects, ..Attempt::default() });
         let (from, to, lag) = (Duration::ZERO, Duration::ZERO, Duration::ZERO);
-        ClientRecord { from, to, lag, before, first: attempts.next().unwrap(), second: attempts.next() }
+        ClientRecord {
+            from,
+            to,
+            lag,
+            before,
+            first: attempts.next().unwrap(),
+            overlapped: None,
+            second: attempts.next(),
+        }
     }
 }
 

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use maud::{Markup, PreEscaped, html};
 use squall_lab::report::html::document;
+use squall_lab::report::markdown::{Span, spans};
 
 use super::call_graph::{around, call_graph};
 use super::data::{FindingReport, Report, WorkloadReport};
 use super::pod_chart::pod_chart;
-use super::review::{Entry, Review, Snippet, Span, Syntax, spans};
+use super::review::{Entry, Review, Snippet, Syntax};
 use super::row::Row;
 use crate::observation::Cause;
 use crate::rule::Harm;

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use squall_lab::report::markdown::{code, code_block, inline};
+
 use super::data::{Report, Verdict, WorkloadReport};
-use super::markdown_text::{code, code_block, inline};
 use super::omission::merged;
 use super::review::{Entry, Review, Snippet, Syntax};
 use crate::phrases::first_few;

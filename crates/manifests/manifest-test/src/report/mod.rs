@@ -17,7 +17,6 @@ mod html;
 mod impact;
 mod junit;
 mod markdown;
-mod markdown_text;
 mod object_diff;
 mod omission;
 mod page;

@@ -55,13 +55,6 @@ pub enum Syntax {
     Text,
 }
 
-/// A part of a sentence.
-pub enum Span<'a> {
-    Text(&'a str),
-    /// Text that was between backticks.
-    Code(&'a str),
-}
-
 impl<'a> Review<'a> {
     pub fn of(report: &'a Report) -> Self {
         let entry = |finding: &'a FindingReport| {
@@ -136,19 +129,6 @@ impl<'a> Snippet<'a> {
             None => Self { caption, ..Self::yaml(&edit.yaml) },
         }
     }
-}
-
-/// Splits a sentence at pairs of backticks.
-pub fn spans(mut text: &str) -> Vec<Span<'_>> {
-    let mut spans = Vec::new();
-    while let Some((before, rest)) = text.split_once('`')
-        && let Some((code, after)) = rest.split_once('`').filter(|(code, _)| !code.is_empty())
-    {
-        spans.extend([Span::Text(before), Span::Code(code)]);
-        text = after;
-    }
-    spans.push(Span::Text(text));
-    spans
 }
 
 fn remarks(report: &Report) -> Vec<String> {

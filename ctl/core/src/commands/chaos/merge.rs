@@ -5,7 +5,9 @@ use std::path::PathBuf;
 use squall_lab::report::Summary;
 use squall_lab::series::Series;
 use squall_sweep::map::Map;
+use squall_sweep::markdown;
 
+use super::map_outputs::MapOutputs;
 use super::{outputs, usage_error};
 use crate::cli::MergeArgs;
 use crate::failure::Failure;
@@ -23,17 +25,24 @@ enum Merged {
 /// Writes the merged report. The exit code is that of the worst run.
 pub async fn merge(args: &MergeArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    outputs::check(&args.outputs).map_err(usage_error)?;
+    let reports = MapOutputs { files: &args.outputs, map: &args.map, format: args.output, fail_on: &args.fail_on };
+    reports.prepare().map_err(usage_error)?;
     let files = args.files.clone();
     let merged = match interruption.run(on_own_thread(move || read(&files))).await {
         Ok(merged) => merged?.map_err(usage_error)?,
-        Err(interrupted) => return outputs::finish_without_results(&args.outputs, interrupted),
+        Err(interrupted) => return reports.finish_without_map(interrupted),
     };
     let runs = match merged {
-        Merged::Runs(runs) => runs,
+        Merged::Runs(runs) if args.map.markdown.is_some() && !runs.iter().all(Summary::is_incomplete) => {
+            return Err(usage_error(Failure::error("--markdown needs the results of a sweep")));
+        }
+        Merged::Runs(runs) => {
+            outputs::write(args.map.markdown.as_ref(), || Ok(markdown::incomplete("No shard has a map.")))?;
+            runs
+        }
         Merged::Sweep(mut map) => {
             let missing = map.series.missing().map(|shards| missing_run(&shards));
-            return outputs::finish_map(&mut map, missing, &args.outputs, args.output, &args.fail_on);
+            return reports.finish(&mut map, missing);
         }
     };
     if args.output.is_some() {

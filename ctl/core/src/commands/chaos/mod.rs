@@ -10,6 +10,7 @@
 
 mod batch;
 mod job;
+mod map_outputs;
 mod merge;
 mod outputs;
 mod random;

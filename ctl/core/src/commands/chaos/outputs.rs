@@ -7,8 +7,6 @@ use squall_lab::runner::{Backend, Record};
 use squall_lab::series::{Series, Shard};
 use squall_referee::history::History;
 use squall_referee::verdict::Outcome;
-use squall_sweep::map::Map;
-use squall_sweep::mark::FailOn;
 
 use crate::cli::{ReportArgs, StatusOutput};
 use crate::failure::Failure;
@@ -21,7 +19,7 @@ pub fn check(args: &ReportArgs) -> Result<(), Failure> {
     [&args.report, &args.junit, &args.results].into_iter().flatten().try_for_each(|path| check_writable(path))
 }
 
-fn check_writable(path: &Path) -> Result<(), Failure> {
+pub fn check_writable(path: &Path) -> Result<(), Failure> {
     let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let opened = match path.exists() {
         true => std::fs::OpenOptions::new().append(true).open(path),
@@ -157,36 +155,6 @@ pub fn verdict(runs: &[Summary]) -> Result<(), Failure> {
     if outcome == Outcome::Pass { Ok(()) } else { Err(Failure::silent().with_code(outcome.exit_code())) }
 }
 
-/// Prints the map of a sweep, writes the output files requested by the flags, and fails with the exit code of its verdict.
-/// `missing` are the runs that the map should have had.
-pub fn finish_map(
-    map: &mut Map,
-    missing: Option<Summary>,
-    args: &ReportArgs,
-    output: Option<StatusOutput>,
-    fail_on: &[FailOn],
-) -> Result<(), Failure> {
-    map.conclude();
-    match output {
-        Some(StatusOutput::Json) => line(&serde_json::to_string_pretty(map).map_err(Failure::error)?),
-        None => squall_sweep::text::text(map).lines().for_each(line),
-    }
-    write(args.report.as_ref(), || Ok(squall_sweep::html::html(map)))?;
-    let cases = Vec::from_iter(map.test_cases(fail_on).into_iter().chain(missing));
-    let verdict = verdict(&cases);
-    write_junit(cases, args, fail_on)?;
-    write(args.results.as_ref(), || serde_json::to_string(map).map_err(Failure::error))?;
-    verdict
-}
-
-/// Writes the test cases of a sweep, if `--junit` asks for them. A result that the user has chosen to fail on is a failure.
-pub fn write_junit(mut cases: Vec<Summary>, args: &ReportArgs, fail_on: &[FailOn]) -> Result<(), Failure> {
-    for case in cases.iter_mut().filter(|case| case.outcome == Outcome::Degraded && !fail_on.is_empty()) {
-        case.outcome = Outcome::Fail;
-    }
-    write(args.junit.as_ref(), || Ok(junit::junit(&cases)))
-}
-
 /// Prints one row for each run. The row of a run that did not pass includes the first reason for its verdict.
 pub fn print_table(runs: &[Summary]) {
     let mut cells = vec![["SCENARIO", "VERDICT", "TIME", "REASON"].map(str::to_owned).to_vec()];
@@ -199,13 +167,13 @@ pub fn print_table(runs: &[Summary]) {
     print_cells(&cells, 3);
 }
 
-fn write(path: Option<&PathBuf>, text: impl FnOnce() -> Result<String, Failure>) -> Result<(), Failure> {
+pub fn write(path: Option<&PathBuf>, text: impl FnOnce() -> Result<String, Failure>) -> Result<(), Failure> {
     let Some(path) = path else { return Ok(()) };
     write_quietly(path, &text()?)?;
     line_error(&format!("wrote {}", path.display()));
     Ok(())
 }
 
-fn write_quietly(path: &Path, text: &str) -> Result<(), Failure> {
+pub fn write_quietly(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text).map_err(|error| Failure::error(format!("writing {}: {error}", path.display())))
 }

@@ -13,6 +13,7 @@ use squall_sweep::sweeper::{CellRun, Sweeper};
 use squall_ui::RecordedLoad;
 
 use super::job::{JOURNAL, Log, keep, print_note};
+use super::map_outputs::MapOutputs;
 use super::outputs::{self, Results};
 use super::{sweep_inputs, usage_error};
 use crate::cli::{Global, ReportArgs, SweepArgs, UiArgs};
@@ -28,12 +29,13 @@ const PROGRESS_SECONDS: u64 = 15;
 /// Runs the command.
 pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
-    outputs::check(&args.outputs).map_err(usage_error)?;
+    let reports = MapOutputs { files: &args.outputs, map: &args.map, format: args.output, fail_on: &args.fail_on };
+    reports.prepare().map_err(usage_error)?;
     outputs::withdraw_earlier_results(&args.outputs)?;
     let (start, files) = (Instant::now(), tempfile::tempdir().map_err(Failure::error)?);
     let (sweeper, mut map) = match interruption.run(Box::pin(prepare(args, global, files.path()))).await {
         Ok(prepared) => prepared.map_err(usage_error)?,
-        Err(interrupted) => return outputs::finish_without_results(&args.outputs, interrupted),
+        Err(interrupted) => return reports.finish_without_map(interrupted),
     };
     if let Some(id) = &args.cell {
         let (update, strikes) =
@@ -44,17 +46,18 @@ pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
         drop(files);
         let run = match run {
             Ok(run) => run.map_err(|error| Failure::from(error).with_code(Outcome::Inconclusive.exit_code()))?,
-            Err(interrupted) => return outputs::finish_without_results(&args.outputs, interrupted),
+            Err(interrupted) => return reports.finish_without_map(interrupted),
         };
         let grid = &map.updates[update];
-        return report_cell(id, run, map.usual_loss(grid, &grid.cells[0]), args).await;
+        return report_cell(id, run, map.usual_loss(grid, &grid.cells[0]), args, &reports).await;
     }
     let SweepArgs { quick: is_quick, pairs: has_pairs, sample, shard, time_limit, .. } = *args;
     let selection = Selection { is_quick, has_pairs, sample, shard, start, time_limit };
     let mut live = Live::new();
-    let show = |Progress { done, failed, wanted, left }| {
+    let show = |Progress { done, failed, wanted, left, tries_remedy }| {
         let seconds = start.elapsed().as_secs();
-        let progress = format!("{done} of {wanted} cells, {failed} failed, about {} s to go", left.as_secs());
+        let remedy = if tries_remedy { ", plus the trial of a remedy" } else { "" };
+        let progress = format!("{done} of {wanted} cells, {failed} failed, about {} s to go{remedy}", left.as_secs());
         live.show(&format!("{seconds:4} s"), &(seconds / PROGRESS_SECONDS).to_string(), &[progress]);
     };
     let filled = interruption.run(Box::pin(sweeper.fill(&mut map, selection, show))).await;
@@ -67,7 +70,7 @@ pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
             map.left_out_by.insert(interrupted.to_string());
         }
     }
-    outputs::finish_map(&mut map, None, &args.outputs, args.output, &args.fail_on)
+    reports.finish(&mut map, None)
 }
 
 async fn prepare(args: &SweepArgs, global: &Global, files: &Path) -> Result<(Sweeper, Map), Failure> {
@@ -78,7 +81,13 @@ async fn prepare(args: &SweepArgs, global: &Global, files: &Path) -> Result<(Swe
 }
 
 /// Reports a run as `chaos run` does, but with the verdict that it has in a map.
-async fn report_cell(id: &str, run: CellRun, usual_loss: usize, args: &SweepArgs) -> Result<(), Failure> {
+async fn report_cell(
+    id: &str,
+    run: CellRun,
+    usual_loss: usize,
+    args: &SweepArgs,
+    reports: &MapOutputs<'_>,
+) -> Result<(), Failure> {
     let CellRun { finding, record, dir } = run;
     let mut record = Record { scenario: id.to_owned(), writes: Vec::new(), ..record.with_history_hash() };
     record.notes.iter().for_each(print_note);
@@ -99,7 +108,7 @@ async fn report_cell(id: &str, run: CellRun, usual_loss: usize, args: &SweepArgs
     if record.verdict.outcome != case.outcome || finding.second_run.is_some() {
         (record.verdict.outcome, record.verdict.reasons) = (case.outcome, case.reasons.clone());
     }
-    outputs::write_junit(vec![case], &args.outputs, &args.fail_on)?;
+    reports.write_junit(vec![case])?;
     let files = ReportArgs { junit: None, report: args.outputs.report.clone(), results: args.outputs.results.clone() };
     let mut results = Results::new(&files, args.output);
     results.print_and_add(record);

@@ -10,6 +10,7 @@ use squall_lab::scenario::{Ctl, Exit, Program, Step};
 use squall_lab::series::Series;
 use squall_server::flags::ClientAccess;
 use squall_sweep::cell::Afterwards;
+use squall_sweep::row::OVERLAP;
 use squall_sweep::secrets::Secrets;
 use squall_sweep::step::Writes;
 use squall_sweep::subject::{Manifests, Subject, chapter};
@@ -42,8 +43,12 @@ pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<
         select_arm(update.setup.clone(), "the command line", args.arm.as_deref())?;
         vec![update]
     };
-    let repair = args.repair.as_deref().map(step_of_line).transpose()?;
-    for Update { setup, client, .. } in &mut updates {
+    let second = args.repair.as_deref().or(args.next.as_deref()).map(step_of_line).transpose()?;
+    if args.pairs && args.fault.iter().any(|fault| fault == OVERLAP) {
+        return Err(Failure::error("the row overlap cannot be one of a pair; leave out --pairs"));
+    }
+    for update in &mut updates {
+        let Update { setup, client, afterwards, .. } = update;
         let cluster = &mut setup.cluster;
         cluster.recovery = args.recovery.unwrap_or(cluster.recovery);
         cluster.lean &= !args.check_store;
@@ -55,8 +60,18 @@ pub async fn updates(args: &SweepArgs, global: &Global, files: &Path) -> Result<
                 "the clients that check the store write in the namespace default, so the update needs another",
             ));
         }
-        if args.no_repair || repair.is_some() {
-            client.repair = Vec::from_iter(repair.clone());
+        *afterwards = match (&second, &args.next) {
+            (_, Some(_)) => Afterwards::Next,
+            (Some(_), None) => Afterwards::Repair,
+            (None, None) if args.no_repair => Afterwards::Nothing,
+            (None, None) => Afterwards::Repeat,
+        };
+        if *afterwards != Afterwards::Repeat {
+            client.repair = Vec::from_iter(second.clone());
+        }
+        client.repair_after = args.next_after.unwrap_or_default();
+        if args.expect_failure {
+            update.expect_failure();
         }
     }
     Ok(updates)
@@ -83,11 +98,6 @@ pub fn settings(args: &SweepArgs, global: &Global, updates: &[Update]) -> Result
             None => Requests::ChangedWorkloads,
         },
         timeout: args.timeout,
-        afterwards: match (&args.repair, args.no_repair) {
-            (_, true) => Afterwards::Nothing,
-            (Some(_), false) => Afterwards::Repair,
-            (None, false) => Afterwards::Repeat,
-        },
         ignored: args.ignore.clone(),
         secrets: secrets(args),
     })
@@ -125,7 +135,7 @@ fn step_of(words: &[String]) -> Result<Step, Failure> {
             return Err(Failure::error("kubectl is not in PATH; install it, or write ctl for Squall's own client"));
         }
         [first, ..] if first.starts_with('-') || Cli::command().find_subcommand(first).is_some() => words,
-        _ => return Ok(Step::Program(Program { args: words.to_vec() })),
+        _ => return Ok(Step::Program(Program::new(words.to_vec()))),
     };
     // The command would refuse these flags too, but the map would show a refused repair as a fault of the update.
     if parse(own).is_ok_and(|cli| cli.global.dir.is_some() || names_an_entry(&cli.global)) {
@@ -147,7 +157,7 @@ fn step_of_line(line: &str) -> Result<Step, Failure> {
     Ok(match step_of(&words)? {
         own @ Step::Ctl(_) if !has_operator => own,
         program if !line.contains(|letter| "&|;<>$`*?~\n".contains(letter)) && !words[0].contains('=') => program,
-        _ => Step::Program(Program { args: ["sh", "-c", line].map(str::to_owned).into() }),
+        _ => Step::Program(Program::new(["sh", "-c", line].map(str::to_owned).into())),
     })
 }
 
@@ -165,8 +175,13 @@ fn access(args: &SweepArgs) -> anyhow::Result<ClientAccess> {
 fn secrets(args: &SweepArgs) -> Secrets {
     let mut secrets = Secrets::default();
     args.access.allow_env.iter().flat_map(std::env::var).for_each(|value| secrets.add(&value));
-    for words in
-        args.install.iter().chain(&args.repair).filter_map(|line| shlex::split(line)).chain([args.update.clone()])
+    for words in args
+        .install
+        .iter()
+        .chain(&args.repair)
+        .chain(&args.next)
+        .filter_map(|line| shlex::split(line))
+        .chain([args.update.clone()])
     {
         secrets.add_assignments(&words);
     }
@@ -180,6 +195,8 @@ fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
         ("--arm", args.arm.clone()),
         ("--install", args.install.clone()),
         ("--repair", args.repair.clone()),
+        ("--next", args.next.clone()),
+        ("--next-after", args.next_after.map(squall_api::duration::format)),
         ("--service", args.service.clone()),
         ("--namespace", namespace.map(str::to_owned)),
         ("--for", args.duration.map(squall_api::duration::format)),
@@ -198,6 +215,7 @@ fn arguments(args: &SweepArgs, namespace: Option<&str>) -> Vec<String> {
         ("--all-writes", args.all_writes),
         ("--check-store", args.check_store),
         ("--no-repair", args.no_repair),
+        ("--expect-failure", args.expect_failure),
         ("--", !args.update.is_empty()),
     ];
     words.extend(switches.into_iter().filter(|(_, is_set)| *is_set).map(|(flag, _)| flag.to_owned()));

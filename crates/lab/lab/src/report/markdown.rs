@@ -1,13 +1,34 @@
 //! Escapes untrusted text for GitHub Flavored Markdown, so that GitHub shows it literally.
 
-use super::review::{Span, spans};
-
 /// The size at which a sentence is truncated.
 const MAX_SENTENCE_BYTES: usize = 1_500;
 /// The size at which a code block is truncated.
 const MAX_BLOCK_BYTES: usize = 6_000;
 
+/// A part of a sentence.
+pub enum Span<'a> {
+    /// Ordinary text.
+    Text(&'a str),
+    /// Text that was between backticks.
+    Code(&'a str),
+}
+
+/// Splits a sentence at pairs of backticks.
+#[must_use]
+pub fn spans(mut text: &str) -> Vec<Span<'_>> {
+    let mut spans = Vec::new();
+    while let Some((before, rest)) = text.split_once('`')
+        && let Some((code, after)) = rest.split_once('`').filter(|(code, _)| !code.is_empty())
+    {
+        spans.extend([Span::Text(before), Span::Code(code)]);
+        text = after;
+    }
+    spans.push(Span::Text(text));
+    spans
+}
+
 /// Escapes a sentence. Text between backticks becomes code. The caller must not put the result at the start of a line.
+#[must_use]
 pub fn inline(text: &str) -> String {
     let (shown, rest) = text.split_at(text.floor_char_boundary(MAX_SENTENCE_BYTES));
     let mut markdown = String::new();
@@ -21,6 +42,7 @@ pub fn inline(text: &str) -> String {
 }
 
 /// Formats a name or a path as code.
+#[must_use]
 pub fn code(text: &str) -> String {
     let mut markdown = String::new();
     push_code(&mut markdown, text);
@@ -29,6 +51,7 @@ pub fn code(text: &str) -> String {
 
 /// Returns `text` as a code block, or nothing if `text` is empty. The fence is longer than any run of backticks in
 /// `text`.
+#[must_use]
 pub fn code_block(language: &str, text: &str) -> String {
     if text.is_empty() {
         return String::new();

@@ -1,0 +1,183 @@
+#!/bin/sh
+# Runs "helm upgrade --install" so that the next run repairs an interrupted one, and two runs never mix.
+#
+#     helm-deploy.sh RELEASE CHART [FLAGS OF helm upgrade...]
+#
+# Needs: Helm 3.15 or later with its default storage, kubectl, awk, base64, gzip, and a kubeconfig that may write
+# Leases. Every deploy of the release must use this script.
+#
+# Limits:
+# - A run that is frozen for longer than the Lease can still write for a few seconds after it wakes up.
+# - If several runs are waiting, they go in any order.
+# - An interrupted hook is not stopped, and must have the policy before-hook-creation, which is Helm's default.
+# - Hooks, the CRDs in crds/, and objects with helm.sh/resource-policy are never removed.
+set -eu
+release=${1:?usage: helm-deploy.sh RELEASE CHART [FLAGS...]}
+shift
+lease=helm-deploy-$release duration=15
+me=$(uname -n)-$(od -An -N8 -tx8 /dev/urandom | tr -d ' ')
+helm='' renewer=''
+
+fail() {
+    echo "helm-deploy.sh: $*" >&2
+    exit 1
+}
+
+# Gives Helm and kubectl the same cluster and namespace.
+select_cluster() {
+    namespace=${HELM_NAMESPACE-} previous=''
+    for argument; do
+        case $previous in -n | --namespace) namespace=$argument ;; esac
+        case $argument in
+        --namespace=* | -n=*) namespace=${argument#*=} ;;
+        -n?*) namespace=${argument#-n} ;;
+        --kube* | --dry-run*) fail "${argument%%=*} is not supported; KUBECONFIG and HELM_KUBECONTEXT select the cluster" ;;
+        esac
+        previous=$argument
+    done
+    kubectl config view --minify --flatten --context "${HELM_KUBECONTEXT-}" >"$tmp/kubeconfig"
+    export KUBECONFIG="$tmp/kubeconfig"
+    [ -n "$namespace" ] || return 0
+    kubectl config set-context --current --namespace "$namespace" >/dev/null
+    case " $* " in
+    *' --create-namespace '*) kubectl create namespace "$namespace" 2>/dev/null || kubectl get namespace "$namespace" ;;
+    esac
+}
+
+on_lease() { kubectl --request-timeout=3s "$@"; }
+spec() { echo "{\"holderIdentity\": \"$1\", \"leaseDurationSeconds\": $duration, \"renewTime\": \"$(date -u +%FT%T.000000Z)\"}"; }
+
+# Gives the Lease to the holder $3, if its field $1 still has the value $2.
+set_holder() {
+    on_lease patch lease "$lease" --type=json --patch "[{\"op\": \"test\", \"path\": \"$1\", \"value\": \"$2\"},
+        {\"op\": \"add\", \"path\": \"/spec\", \"value\": $(spec "$3")}]" >/dev/null
+}
+
+# Waits until the Lease is free, or has not changed for its duration. The clocks of two runs need not agree.
+take_lease() {
+    seen=none tried=none
+    while :; do
+        state=$(on_lease get lease "$lease" --ignore-not-found \
+            -o jsonpath='{.metadata.resourceVersion}/{..good-revision}/{..leaseDurationSeconds}/{..holderIdentity}')
+        IFS=/ read -r version good seconds holder <<END
+$state
+END
+        now=$(date +%s)
+        [ "$holder" != "$me" ] || return 0
+        [ "$version" != "$tried" ] || fail "cannot take lease/$lease"
+        [ "$version" = "$seen" ] || seen=$version seen_at=$now
+        if [ -n "$holder" ] && [ $((now - seen_at)) -le "${seconds:-$duration}" ]; then
+            [ "$holder" = "${awaited-}" ] || echo "Waiting for lease/$lease of ${awaited:=$holder}"
+            sleep 4
+            continue
+        fi
+        # A write whose response is lost may have been applied, so only the next read decides.
+        tried=$version renewed_at=$now
+        if [ -n "$version" ]; then set_holder /metadata/resourceVersion "$version" "$me"; else create_lease; fi || true
+    done
+}
+
+create_lease() {
+    echo "{\"apiVersion\": \"coordination.k8s.io/v1\", \"kind\": \"Lease\", \"metadata\": {\"name\": \"$lease\"},
+        \"spec\": $(spec "$me")}" | on_lease create --validate=false -f - >/dev/null
+}
+
+# Goes on while Helm cleans up after a signal. Stops the deploy before another run can take over.
+renew_lease() {
+    trap '' INT TERM
+    while sleep 2 && kill -0 $$; do
+        now=$(date +%s)
+        if set_holder /spec/holderIdentity "$me" "$me"; then
+            renewed_at=$now
+        elif [ $(($(date +%s) - renewed_at)) -ge $((duration - 6)) ]; then
+            kill -USR1 $$
+        fi
+    done
+}
+
+finish() {
+    if [ -n "$renewer" ]; then
+        kill -KILL "$renewer"
+        set_holder /spec/holderIdentity "$me" '' || echo "lease/$lease is not released, and expires in $duration s" >&2
+    fi
+    rm -rf "$tmp"
+}
+
+# Lists the number and the state of each revision, oldest first.
+read_history() {
+    kubectl get secrets --selector "owner=helm,name=$release" >"$tmp/history" \
+        -o jsonpath='{range .items[*]}{.metadata.labels.version} {.metadata.labels.status}{"\n"}{end}'
+    sort -n -o "$tmp/history" "$tmp/history"
+}
+
+# Changes only the state in Helm's record of the revision $1.
+set_state() {
+    record=sh.helm.release.v1.$release.v$1
+    kubectl get secret "$record" -o jsonpath='{.data.release}' | base64 -d | base64 -d | gzip -d >"$tmp/record"
+    data=$(sed "s/\"status\":\"[a-z-]*\"/\"status\":\"$2\"/" "$tmp/record" | gzip | base64 | tr -d '\n' | base64 | tr -d '\n')
+    echo "{\"metadata\": {\"labels\": {\"status\": \"$2\"}}, \"data\": {\"release\": \"$data\"}}" >"$tmp/patch"
+    kubectl patch secret "$record" --type=merge --patch-file "$tmp/patch"
+}
+
+# Ends an unfinished revision. The Lease keeps the last good one, $good, until the leftovers of the later ones are removed.
+recover() {
+    read_history
+    newest=$(tail -n 1 "$tmp/history")
+    case ${newest#* } in '' | deployed | uninstalled) return 0 ;; esac
+    good=${good:-$(awk '$2 == "deployed" || $2 == "superseded" {good = $1} END {print good + 0}' "$tmp/history")}
+    on_lease annotate --overwrite lease "$lease" "good-revision=$good" >/dev/null
+    state=failed
+    # Helm runs the hooks of a first install only for a release that it takes to be absent. It adopts the objects.
+    [ "$good" != 0 ] || grep -q deployed "$tmp/history" || state=uninstalled
+    set_state "${newest% *}" "$state"
+}
+
+# Removes the objects and the fields that only the revision $1 has. Helm compares only with the last good revision.
+remove_leftovers() {
+    helm get manifest "$release" >"$tmp/new"
+    helm get manifest "$release" --revision "$1" >"$tmp/old"
+    rm -f "$tmp"/only-*
+    # Each document that only one of the manifests has gets a file.
+    (cd "$tmp" && awk '/^---/ {n++} /^[^#]*kind/ {side[n] = FILENAME} {text[n] = text[n] $0 "\n"} END {
+        for (i in side) has[side[i], text[i]] = 1
+        for (i in side) if (!has["old", text[i]] || !has["new", text[i]]) {
+            file = "only-" side[i] "-" i; printf "%s", text[i] >file; close(file) } }' old new)
+    wanted='' changed=''
+    for object in "$tmp"/only-old-*; do
+        [ -e "$object" ] || continue
+        wanted=${wanted:-$(kubectl get -f "$tmp/new" --ignore-not-found -o custom-columns=UID:.metadata.uid)}
+        live=$(kubectl get -f "$object" --ignore-not-found -o jsonpath='{.metadata.uid}{.metadata.annotations.helm\.sh/resource-policy} {.metadata.annotations.meta\.helm\.sh/release-name}')
+        uid=$(echo "$live" | cut -c -36)
+        if [ -n "$uid" ] && echo "$wanted" | grep -q "$uid"; then
+            kubectl apply set-last-applied --create-annotation -f "$object" && changed=yes
+        elif [ "$live" = "$uid $release" ]; then
+            kubectl delete -f "$object" --ignore-not-found --wait=false
+        fi
+    done
+    [ -n "$changed" ] || return 0
+    cat "$tmp"/only-new-* >"$tmp/changed"
+    kubectl apply -f "$tmp/changed" || echo "Fields of the revision $1 may be left" >&2
+    kubectl annotate -f "$tmp/changed" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
+}
+
+tmp=$(mktemp -d)
+trap finish EXIT
+trap '[ -z "$helm" ] || { kill "$helm"; wait "$helm"; }; exit 1' INT TERM
+trap '[ -z "$helm" ] || kill -KILL "$helm"; fail "stopped, because lease/$lease could not be renewed"' USR1
+select_cluster "$@"
+take_lease
+renew_lease >/dev/null 2>&1 &
+renewer=$!
+recover
+# A shell runs its traps during "wait", but not during a command.
+helm upgrade --install "$release" "$@" &
+helm=$!
+wait "$helm"
+helm=''
+[ -n "$good" ] || exit 0
+read_history
+earlier=$(sed '$d; s/ .*//' "$tmp/history")
+for revision in $earlier; do
+    [ "$revision" -le "$good" ] || remove_leftovers "$revision"
+done
+on_lease annotate lease "$lease" good-revision- >/dev/null
