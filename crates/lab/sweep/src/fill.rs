@@ -14,7 +14,6 @@ use squall_referee::verdict::Outcome;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 
 use crate::cause::Cause;
-use crate::cell::Finding;
 use crate::map::Map;
 use crate::plan::{self, Plan, QUICK_SAMPLE, Strike};
 use crate::remedy::Trial;
@@ -62,23 +61,17 @@ impl Sweeper {
         let (sender, pending) = mpsc::unbounded_channel();
         let (filled, trial) =
             tokio::join!(self.run_cells(map, selection, report, sender), self.trial(pending, selection));
-        let grid = &mut map.updates[0];
-        match trial {
-            Ok(trial) => trial.into_iter().for_each(|Trial { command, findings }| grid.add_trial(command, findings)),
-            Err(error) => grid.limits.push(self.secrets.mask(&format!("The remedy could not be tried: {error:#}"))),
+        if let Some(Trial { command, findings }) = trial {
+            map.updates[0].add_trial(command, findings);
         }
         filled
     }
 
-    async fn trial(
-        &self,
-        mut pending: UnboundedReceiver<Pending>,
-        selection: Selection,
-    ) -> anyhow::Result<Option<Trial>> {
-        let Some((first, release)) = pending.recv().await else { return Ok(None) };
+    async fn trial(&self, mut pending: UnboundedReceiver<Pending>, selection: Selection) -> Option<Trial> {
+        let (first, release) = pending.recv().await?;
         let others = stream::poll_fn(|context| pending.poll_recv(context)).map(|(strikes, _)| strikes);
         let is_in_time = |_: &_| ready(selection.time_limit.is_none_or(|limit| selection.start.elapsed() < limit));
-        Box::pin(self.try_remedy(&release, stream::iter([first]).chain(others).take_while(is_in_time))).await
+        self.try_remedy(&release, stream::iter([first]).chain(others).take_while(is_in_time)).await
     }
 
     async fn run_cells(
@@ -125,8 +118,8 @@ impl Sweeper {
                 if matches!(strikes.as_slice(), [strike] if is_too_late(strike)) {
                     return (update, strikes, (grid.without_faults.after_client(), Vec::new()));
                 }
-                let run = self.run_cell(update, &self.places(update, &strikes), slot).await;
-                let failed = |error| (Finding::of_error(self.secrets.mask(&format!("{error:#}"))), Vec::new());
+                let run = self.run_cell(update, self.stages(update, &strikes), slot).await;
+                let failed = |error| (self.finding_of(&error), Vec::new());
                 (update, strikes, run.map_or_else(failed, |run| (run.finding, run.record.differences)))
             });
         let mut runs = pin!(runs.buffer_unordered(self.capacity.ceiling()));
@@ -158,7 +151,7 @@ impl Sweeper {
 
     /// Makes a map of one cell, and also returns the whole run of that cell.
     pub async fn fill_one(&self, map: &mut Map, update: usize, strikes: Vec<Strike>) -> anyhow::Result<CellRun> {
-        let run = self.run_cell(update, &self.places(update, &strikes), self.capacity.admit().await).await?;
+        let run = self.run_cell(update, self.stages(update, &strikes), self.capacity.admit().await).await?;
         map.add(update, strikes, run.finding.clone());
         self.measure_usual_losses(map).await;
         Ok(run)

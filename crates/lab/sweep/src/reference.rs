@@ -16,7 +16,7 @@ use crate::row::{ClientKind, Row};
 use crate::services::{self, MAX_SERVICES, ServiceName, Serving};
 use crate::step::{self, Step};
 use crate::story::{Baseline, Version};
-use crate::sweeper::{NeedsProcesses, Purpose, Recorded, Requests, Settings, Sweeper};
+use crate::sweeper::{NeedsProcesses, Recorded, Requests, Settings, Sweeper};
 use crate::update::{Size, Update};
 
 /// A cell waits for a program, and then for the workloads, this many times as long as a run without faults took.
@@ -52,7 +52,7 @@ impl Sweeper {
         settings: &Settings,
         backend: Backend,
     ) -> anyhow::Result<Grid> {
-        let (options, original) = (RunOptions { backend, ..self.options.clone() }, update.clone());
+        let options = RunOptions { backend, ..self.options.clone() };
         update.set_timing(self.client);
         let first = self.first_run(&update, &options).await?;
         let other = self.check(&first)?;
@@ -109,7 +109,7 @@ impl Sweeper {
             is_failing,
             repetition_writes: twice.client.and_then(|client| client.second).is_some_and(|it| it.has_written),
         };
-        self.updates.push(Recorded { original, update, steps, baseline });
+        self.updates.push(Recorded { update, steps, baseline });
         Ok(grid)
     }
 
@@ -190,16 +190,15 @@ impl Sweeper {
         let (has_programs, count) = (options.client.files.is_some(), writes_of_client(first));
         let size = if options.backend == Backend::Simulation && !has_programs { Size::Full } else { self.size };
         let run = async |stages, options: &RunOptions| self.run(stages, options).await.map(|(record, _)| record);
-        let needs_loss = self.purpose == Purpose::Map && !services.is_empty();
         // The loss of a program varies without another seed, and thus without another installation.
         let again = async {
-            match has_programs && needs_loss {
+            match has_programs && !services.is_empty() {
                 true => run(update.without_faults(size), options).await.map(Some),
                 false => Ok(None),
             }
         };
         let delayed = async {
-            match self.client == ClientKind::Program && self.purpose == Purpose::Map && count > 1 {
+            match self.client == ClientKind::Program && count > 1 {
                 true => run(update.with_delayed_writes(count, self.size), options).await.map(|record| record.writes),
                 false => Ok(Vec::new()),
             }
@@ -217,7 +216,10 @@ impl Sweeper {
         let (twice, main, mut again, delayed, of_newer) =
             tokio::try_join!(run(twice, options), run(update.without_faults(size), options), again, delayed, of_newer)?;
         // A short loss can fall between two requests. Every cell that meets it would then blame its fault.
-        if again.is_none() && needs_loss && Finding::of(&main, None, &self.secrets).outcome == Outcome::Finished {
+        if again.is_none()
+            && !services.is_empty()
+            && Finding::of(&main, None, &self.secrets).outcome == Outcome::Finished
+        {
             again = Some(run(update.without_faults(size), &with_other_seed(options)).await?);
         }
         Ok(References { main, again, twice, delayed, of_newer })

@@ -1,25 +1,27 @@
 //! Tries the remedy for a pending Helm release: the cells that it concerns run again, with `helm-deploy.sh` in the place
-//! of Helm.
+//! of Helm. They must end as the update itself does without faults.
 
 use std::fs::{self, Permissions};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use anyhow::Context;
 use futures_util::{Stream, StreamExt};
-use squall_lab::runner::{ClientOptions, copy_directory};
-use squall_lab::scenario::{Program, Step};
+use squall_lab::scenario::{Client, Program, Step};
 
-use crate::cell::{Afterwards, Finding};
+use crate::cell::Finding;
 use crate::names::own_part;
 use crate::plan::Strike;
-use crate::sweeper::{Purpose, Sweeper};
+use crate::sweeper::Sweeper;
 use crate::update::Update;
 
 /// The name of the script.
 pub const NAME: &str = "helm-deploy.sh";
 /// Its text.
 pub const SCRIPT: &str = include_str!("../../../../examples/helm-deploy.sh");
+/// How much longer than Helm the script may take, because it waits for the Lease of a killed run.
+const TAKEOVER: Duration = Duration::from_secs(30);
 
 /// The cells that have run with the remedy.
 pub(crate) struct Trial {
@@ -34,64 +36,47 @@ pub fn save(path: &Path) -> std::io::Result<()> {
     fs::set_permissions(path, Permissions::from_mode(0o755))
 }
 
+/// Writes the script into `dir` if the first update runs Helm, and returns its path. The sandbox must show it from the start.
+pub(crate) fn provide(updates: &[Update], dir: &Path) -> anyhow::Result<Option<PathBuf>> {
+    let program = updates.first().and_then(|update| only_program(&update.client.steps));
+    let path = program.filter(|it| it.args.first().is_some_and(|name| name == "helm")).map(|_| dir.join(NAME));
+    path.iter().try_for_each(|path| save(path)).with_context(|| format!("writing {NAME} to a temporary directory"))?;
+    Ok(path)
+}
+
 impl Sweeper {
     /// Runs the `cells` of the first update again. Returns `None` unless that update is a command of Helm for `release`.
-    pub(crate) async fn try_remedy(
-        &self,
-        release: &str,
-        cells: impl Stream<Item = Vec<Strike>>,
-    ) -> anyhow::Result<Option<Trial>> {
-        let (Some(update), Some(files)) =
-            (with_script(&self.updates[0].original, own_part(release)), &self.options.client.files)
-        else {
-            return Ok(None);
-        };
-        let command = match update.client.steps.as_slice() {
-            [Step::Program(program)] => self.secrets.mask_command(&program.args),
-            _ => return Ok(None),
-        };
-        let dir = self.options.dir.canonicalize()?.join("remedy");
-        let copy = dir.join("working-directory");
-        fs::create_dir(&dir).context("creating a temporary directory")?;
-        copy_directory(files, &copy)?;
-        // The user's file of that name may be a link that leads out of the copy.
-        let new = dir.join(NAME);
-        save(&new).and_then(|()| fs::rename(&new, copy.join(NAME))).with_context(|| format!("writing {NAME}"))?;
-        let client = ClientOptions { files: Some(copy), ..self.options.client.clone() };
-        let (other, _) =
-            Self::record_all(&[update], &self.settings, Purpose::Trial, self.options.backend, client, &dir).await?;
-        let admitted = cells.then(|strikes| async { (strikes, other.capacity.admit().await) });
+    pub(crate) async fn try_remedy(&self, release: &str, cells: impl Stream<Item = Vec<Strike>>) -> Option<Trial> {
+        let (original, release) = (&self.updates[0].update, own_part(release));
+        let shown = script_command(&only_program(&original.client.steps)?.args, release, &format!("./{NAME}"))?;
+        let update = with_script(original, release, self.options.dir.join(NAME).to_str()?)?;
+        let admitted = cells.then(|strikes| async { (strikes, self.capacity.admit().await) });
         let runs = admitted.map(async |(strikes, slot)| {
-            let run = other.run_cell(0, &self.places(0, &strikes), slot).await;
-            let failed = |error| Finding::of_error(self.secrets.mask(&format!("{error:#}")));
-            (strikes, run.map_or_else(failed, |run| run.finding))
+            let run = self.run_cell(0, update.with(&self.places(0, &strikes), self.size), slot).await;
+            (strikes, run.map_or_else(|error| self.finding_of(&error), |run| run.finding))
         });
-        let findings = runs.buffer_unordered(other.capacity.ceiling()).collect().await;
-        other.close().await;
-        Ok(Some(Trial { command, findings }))
+        let findings = runs.buffer_unordered(self.capacity.ceiling()).collect().await;
+        Some(Trial { command: self.secrets.mask_command(&shown), findings })
     }
 }
 
-/// Returns the update in which the script deploys each version. It needs no repair command.
-fn with_script(update: &Update, release: &str) -> Option<Update> {
-    let replaced = |steps: &[Step]| match steps {
-        [Step::Program(Program { args, exit })] => {
-            Some(vec![Step::Program(Program { args: script_command(args, release)?, exit: *exit })])
-        }
-        _ => None,
+/// Returns the update in which the script at `path` deploys each version. It needs no repair command.
+fn with_script(update: &Update, release: &str, path: &str) -> Option<Update> {
+    let replaced = |steps: &[Step]| {
+        let Program { args, exit } = only_program(steps)?;
+        Some(vec![Step::Program(Program { args: script_command(args, release, path)?, exit: *exit })])
     };
-    let mut update = update.clone();
-    update.client.steps = replaced(&update.client.steps)?;
-    if update.afterwards == Afterwards::Next {
-        update.client.repair = replaced(&update.client.repair)?;
-    } else {
-        (update.client.repair, update.afterwards) = (update.client.steps.clone(), Afterwards::Repeat);
-    }
-    Some(update)
+    let (steps, repair) = (replaced(&update.client.steps)?, replaced(update.next_deploy())?);
+    let client = Client { steps, within: update.client.within.saturating_add(TAKEOVER), ..update.followed_by(&repair) };
+    Some(Update { client, ..update.clone() })
+}
+
+const fn only_program(steps: &[Step]) -> Option<&Program> {
+    if let [Step::Program(program)] = steps { Some(program) } else { None }
 }
 
 /// Returns the call of the script that does what this `helm upgrade` or `helm install` does.
-fn script_command(words: &[String], release: &str) -> Option<Vec<String>> {
+fn script_command(words: &[String], release: &str, path: &str) -> Option<Vec<String>> {
     let mut rest = Vec::from(words.strip_prefix(&["helm".to_owned()])?);
     let mut remove = |wanted: &[&str]| {
         let is_namespace = |index: usize| index > 0 && ["-n", "--namespace"].contains(&rest[index - 1].as_str());
@@ -101,7 +86,7 @@ fn script_command(words: &[String], release: &str) -> Option<Vec<String>> {
     remove(&["upgrade", "install"])?;
     remove(&["--install", "-i"]);
     let release = remove(&[release])?;
-    Some([format!("./{NAME}"), release].into_iter().chain(rest).collect())
+    Some([path.to_owned(), release].into_iter().chain(rest).collect())
 }
 
 #[cfg(test)]
@@ -119,7 +104,10 @@ mod tests {
             ("./deploy.sh upgrade web", None),
         ] {
             let words = Vec::from_iter(line.split(' ').map(str::to_owned));
-            assert_eq!(script_command(&words, "web").map(|words| words.join(" ")).as_deref(), expected);
+            assert_eq!(
+                script_command(&words, "web", "./helm-deploy.sh").map(|words| words.join(" ")).as_deref(),
+                expected
+            );
         }
     }
 }

@@ -19,6 +19,7 @@ use crate::cell::{Afterwards, Finding};
 use crate::inputs;
 use crate::map::{Grid, Map};
 use crate::plan::Strike;
+use crate::remedy;
 use crate::row::{self, ClientKind, Row};
 use crate::secrets::Secrets;
 use crate::step::{Step, Writes};
@@ -36,7 +37,6 @@ const WAITING_SIMULATIONS: usize = 32;
 const WAITING_CLUSTERS: usize = 8;
 
 /// What determines the runs of a sweep, apart from its updates.
-#[derive(Clone)]
 pub struct Settings {
     /// The program and its subcommand, for the commands that repeat a cell.
     pub command: String,
@@ -81,8 +81,6 @@ pub enum Requests {
 
 /// What the runs of a sweep have in common.
 pub struct Sweeper {
-    pub(crate) settings: Settings,
-    pub(crate) purpose: Purpose,
     pub(crate) options: RunOptions,
     pub(crate) capacity: Capacity,
     pub(crate) rows: Vec<Row>,
@@ -93,20 +91,8 @@ pub struct Sweeper {
     checkpoints: Checkpoints,
 }
 
-/// Why the updates are run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Purpose {
-    /// To draw a map.
-    Map,
-    /// To repeat some cells of another sweep, which needs neither the order of the steps nor the usual loss.
-    Trial,
-}
-
 /// An update, and what it does without faults.
 pub(crate) struct Recorded {
-    /// The update as the user has stated it.
-    pub original: Update,
-    /// The same with its requests and time limits.
     pub update: Update,
     pub steps: Vec<Step>,
     pub baseline: Baseline,
@@ -130,9 +116,10 @@ pub struct CellRun {
 impl Sweeper {
     /// Runs each update without faults. Also returns the map, which has no cells yet. `dir` must outlive the sweeper.
     pub async fn prepare(mut updates: Vec<Update>, settings: &Settings, dir: &Path) -> anyhow::Result<(Self, Map)> {
-        let client = inputs::copy(&mut updates, &dir.canonicalize()?, settings.access.clone())?;
-        let record =
-            async |backend| Self::record_all(&updates, settings, Purpose::Map, backend, client.clone(), dir).await;
+        let dir = &dir.canonicalize()?;
+        let mut client = inputs::copy(&mut updates, dir, settings.access.clone())?;
+        client.access.allow_path.extend(remedy::provide(&updates, dir)?);
+        let record = async |backend| Self::record_all(&updates, settings, backend, client.clone(), dir).await;
         let (sweeper, grids) = match record(settings.backend.unwrap_or(Backend::Simulation)).await {
             Err(error) if error.is::<NeedsProcesses>() && settings.backend.is_none() => {
                 record(Backend::Processes).await
@@ -163,10 +150,9 @@ impl Sweeper {
     }
 
     /// Runs each update without faults, for cells on this backend.
-    pub(crate) async fn record_all(
+    async fn record_all(
         updates: &[Update],
         settings: &Settings,
-        purpose: Purpose,
         backend: Backend,
         client: ClientOptions,
         dir: &Path,
@@ -181,7 +167,7 @@ impl Sweeper {
             squall_platform::linux::require("a sweep of a real program")?;
         }
         let first_backend = if has_programs { backend } else { Backend::Simulation };
-        let mut sweeper = Self::new(updates, settings, purpose, backend, client, dir)?;
+        let mut sweeper = Self::new(updates, settings, backend, client, dir)?;
         let mut grids = Vec::new();
         for update in updates.iter().cloned() {
             let operation = format!("running {} without faults", update.name);
@@ -197,7 +183,6 @@ impl Sweeper {
     fn new(
         updates: &[Update],
         settings: &Settings,
-        purpose: Purpose,
         backend: Backend,
         client_options: ClientOptions,
         dir: &Path,
@@ -219,8 +204,6 @@ impl Sweeper {
         };
         let defaults = row::defaults(client, updates.first().map_or(Afterwards::Repeat, |update| update.afterwards));
         Ok(Self {
-            settings: settings.clone(),
-            purpose,
             options: RunOptions {
                 backend,
                 seed: settings.seed,
@@ -244,7 +227,7 @@ impl Sweeper {
             let faults = |strikes: &[Strike]| Vec::from_iter(strikes.iter().map(|strike| strike.fault));
             let kinds: BTreeMap<_, _> = cells.map(|(update, it)| ((update, faults(&it)), (update, it))).collect();
             let install = async |(update, strikes): (usize, Vec<Strike>)| {
-                let [scenario, _] = self.updates[update].update.with(&self.places(update, &strikes), self.size);
+                let [scenario, _] = self.stages(update, &strikes);
                 let _slot = self.capacity.admit().await;
                 // The cells report any failure.
                 drop(self.checkpoints.prepare(&[Stage { scenario, files: Vec::new() }], &self.options).await);
@@ -253,14 +236,9 @@ impl Sweeper {
         }
     }
 
-    pub(crate) async fn run_cell(
-        &self,
-        update: usize,
-        strikes: &[(&Row, &Step)],
-        slot: Slot<'_>,
-    ) -> anyhow::Result<CellRun> {
-        let (mut record, dir) =
-            self.run_in(slot, self.updates[update].update.with(strikes, self.size), &self.options).await?;
+    /// Runs a cell of an update, and judges it by what that update does without faults.
+    pub(crate) async fn run_cell(&self, update: usize, stages: Stages, slot: Slot<'_>) -> anyhow::Result<CellRun> {
+        let (mut record, dir) = self.run_in(slot, stages, &self.options).await?;
         let stopped = record.arms.first().and_then(|arm| arm.stopped.as_ref());
         if let Some(problem) = stopped.filter(|_| self.options.client.files.is_some() && record.client.is_none()) {
             bail!("the update has not run: {problem}");
@@ -276,6 +254,15 @@ impl Sweeper {
     pub(crate) async fn loss_of(&self, stages: Stages) -> anyhow::Result<usize> {
         let (record, _dir) = self.run(stages, &self.options).await?;
         Ok(Finding::of(&record, None, &self.secrets).failed_requests)
+    }
+
+    pub(crate) fn stages(&self, update: usize, strikes: &[Strike]) -> Stages {
+        self.updates[update].update.with(&self.places(update, strikes), self.size)
+    }
+
+    /// Returns the result of a cell that could not be run.
+    pub(crate) fn finding_of(&self, error: &anyhow::Error) -> Finding {
+        Finding::of_error(self.secrets.mask(&format!("{error:#}")))
     }
 
     /// Returns the row and the step of each strike.

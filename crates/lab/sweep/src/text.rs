@@ -157,7 +157,7 @@ fn draw(map: &Map, grid: &Grid, is_wanted: impl Fn(usize) -> bool) -> Vec<String
         ));
     }
     let others = BTreeSet::from_iter(shown.iter().filter(|(strike, _)| !is_wanted(strike.fault)).map(|(_, it)| it.0));
-    let symbols = Vec::from_iter(others.iter().map(|mark| mark.legend().0.to_string())).join(", ");
+    let symbols = Vec::from_iter(others.iter().map(|mark| mark.legend().0.to_string())).join(" ");
     lines.extend((!symbols.is_empty()).then(|| format!("  {:LABEL_WIDTH$} {symbols}", "other rows have")));
     lines
 }

@@ -122,7 +122,7 @@ impl Update {
     }
 
     /// Returns the steps of the next deploy, which is never a repair command.
-    fn next_deploy(&self) -> &[Step] {
+    pub(crate) fn next_deploy(&self) -> &[Step] {
         if self.afterwards == Afterwards::Next { &self.client.repair } else { &self.client.steps }
     }
 
@@ -200,7 +200,7 @@ impl Update {
     }
 
     /// Returns the client with a second run that comes however the first has ended.
-    fn followed_by(&self, steps: &[Step]) -> Client {
+    pub(crate) fn followed_by(&self, steps: &[Step]) -> Client {
         // An update makes some writes, so their number is never the usual one.
         Client { repair: steps.to_vec(), writes: Some(0), ..self.client.clone() }
     }
