@@ -11,12 +11,14 @@
 # - If several runs are waiting, they go in any order.
 # - An interrupted hook is not stopped, and must have the policy before-hook-creation, which is Helm's default.
 # - Hooks, the CRDs in crds/, and objects with helm.sh/resource-policy are never removed.
+# - To remove fields, an object is applied once more, which reverts what a post-upgrade hook has changed in its manifest.
+# - The recovery of a first install ignores --atomic and --rollback-on-failure, which would uninstall it.
 set -eu
 release=${1:?usage: helm-deploy.sh RELEASE CHART [FLAGS...]}
 shift
 lease=helm-deploy-$release duration=15
 me=$(uname -n)-$(od -An -N8 -tx8 /dev/urandom | tr -d ' ')
-helm='' renewer=''
+helm='' renewer='' is_adopting=''
 
 fail() {
     echo "helm-deploy.sh: $*" >&2
@@ -25,6 +27,7 @@ fail() {
 
 # Gives Helm and kubectl the same cluster and namespace.
 select_cluster() {
+    case ${HELM_KUBEAPISERVER-}/${HELM_DRIVER-} in / | /secret*) ;; *) fail "unset HELM_KUBEAPISERVER and HELM_DRIVER" ;; esac
     namespace=${HELM_NAMESPACE-} previous=''
     for argument; do
         case $previous in -n | --namespace) namespace=$argument ;; esac
@@ -72,7 +75,8 @@ END
             continue
         fi
         # A write whose response is lost may have been applied, so only the next read decides.
-        tried=$version renewed_at=$now
+        tried=$version
+        echo "$now" >"$tmp/renewals"
         if [ -n "$version" ]; then set_holder /metadata/resourceVersion "$version" "$me"; else create_lease; fi || true
     done
 }
@@ -82,22 +86,20 @@ create_lease() {
         \"spec\": $(spec "$me")}" | on_lease create --validate=false -f - >/dev/null
 }
 
-# Goes on while Helm cleans up after a signal. Stops the deploy before another run can take over.
+# Goes on while Helm cleans up after a signal. If renewals fail or this script is killed, it stops Helm before another
+# run can take over.
 renew_lease() {
-    trap '' INT TERM
-    while sleep 2 && kill -0 $$; do
-        now=$(date +%s)
-        if set_holder /spec/holderIdentity "$me" "$me"; then
-            renewed_at=$now
-        elif [ $(($(date +%s) - renewed_at)) -ge $((duration - 6)) ]; then
-            kill -USR1 $$
-        fi
+    trap '' HUP INT TERM
+    while sleep 2 && now=$(date +%s) && kill -0 $$ && [ $((now - $(tail -n 1 "$tmp/renewals"))) -lt $((duration - 3)) ]; do
+        set_holder /spec/holderIdentity "$me" "$me" && echo "$now" >>"$tmp/renewals" &
     done
+    kill -USR1 $$ || true
+    kill -KILL "$(cat "$tmp/helm")"
 }
 
 finish() {
     if [ -n "$renewer" ]; then
-        kill -KILL "$renewer"
+        kill -KILL "$renewer" 2>/dev/null || true
         set_holder /spec/holderIdentity "$me" '' || echo "lease/$lease is not released, and expires in $duration s" >&2
     fi
     rm -rf "$tmp"
@@ -123,12 +125,13 @@ set_state() {
 recover() {
     read_history
     newest=$(tail -n 1 "$tmp/history")
+    case ${newest#* } in uninstalled) is_adopting=$good ;; esac
     case ${newest#* } in '' | deployed | uninstalled) return 0 ;; esac
     good=${good:-$(awk '$2 == "deployed" || $2 == "superseded" {good = $1} END {print good + 0}' "$tmp/history")}
     on_lease annotate --overwrite lease "$lease" "good-revision=$good" >/dev/null
     state=failed
     # Helm runs the hooks of a first install only for a release that it takes to be absent. It adopts the objects.
-    [ "$good" != 0 ] || grep -q deployed "$tmp/history" || state=uninstalled
+    [ "$good" != 0 ] || grep -q deployed "$tmp/history" || state=uninstalled is_adopting=yes
     set_state "${newest% *}" "$state"
 }
 
@@ -142,38 +145,61 @@ remove_leftovers() {
         for (i in side) has[side[i], text[i]] = 1
         for (i in side) if (!has["old", text[i]] || !has["new", text[i]]) {
             file = "only-" side[i] "-" i; printf "%s", text[i] >file; close(file) } }' old new)
-    wanted='' changed=''
+    wanted='' reapplied=''
     for object in "$tmp"/only-old-*; do
-        [ -e "$object" ] || continue
+        describe "$object"
+        [ -n "$uid" ] || continue
         wanted=${wanted:-$(kubectl get -f "$tmp/new" --ignore-not-found -o custom-columns=UID:.metadata.uid)}
-        live=$(kubectl get -f "$object" --ignore-not-found -o jsonpath='{.metadata.uid}{.metadata.annotations.helm\.sh/resource-policy} {.metadata.annotations.meta\.helm\.sh/release-name}')
-        uid=$(echo "$live" | cut -c -36)
-        if [ -n "$uid" ] && echo "$wanted" | grep -q "$uid"; then
-            kubectl apply set-last-applied --create-annotation -f "$object" && changed=yes
-        elif [ "$live" = "$uid $release" ]; then
-            kubectl delete -f "$object" --ignore-not-found --wait=false
+        if ! echo "$wanted" | grep -q "$uid"; then
+            [ "$owner" != "$release/$(helm env HELM_NAMESPACE)/" ] || kubectl delete -f "$object" --ignore-not-found --wait=false
+        elif [ "$(wc -c <"$object")" -gt 100000 ]; then
+            echo "An object is too large to remove the fields of the revision $1 from it: $uid" >&2
+        else
+            kubectl apply set-last-applied --create-annotation -f "$object"
+            reapplied="$reapplied $uid"
         fi
     done
-    [ -n "$changed" ] || return 0
-    cat "$tmp"/only-new-* >"$tmp/changed"
-    kubectl apply -f "$tmp/changed" || echo "Fields of the revision $1 may be left" >&2
-    kubectl annotate -f "$tmp/changed" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
+    for object in "$tmp"/only-new-*; do
+        [ -n "$reapplied" ] || break
+        describe "$object"
+        echo "$reapplied" | grep -q "${uid:-none}" || continue
+        kubectl apply -f "$object"
+        kubectl annotate -f "$object" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
+    done
+}
+
+# Sets $uid and $owner for the object in the file $1. Both are empty if the object or its kind does not exist.
+describe() {
+    uid='' owner=''
+    [ -e "$1" ] || return 0
+    helm_key='.metadata.annotations.meta\.helm\.sh/release'
+    live=$(kubectl get -f "$1" --ignore-not-found 2>"$tmp/error" -o jsonpath="{.metadata.uid} \
+{$helm_key-name}/{$helm_key-namespace}/{.metadata.annotations.helm\\.sh/resource-policy}") ||
+        grep -q 'no matches for kind' "$tmp/error" || fail "$(cat "$tmp/error")"
+    uid=${live%% *} owner=${live#* }
 }
 
 tmp=$(mktemp -d)
 trap finish EXIT
-trap '[ -z "$helm" ] || { kill "$helm"; wait "$helm"; }; exit 1' INT TERM
+trap '[ -z "$helm" ] || { kill "$helm"; wait "$helm"; }; exit 1' HUP INT TERM
 trap '[ -z "$helm" ] || kill -KILL "$helm"; fail "stopped, because lease/$lease could not be renewed"' USR1
 select_cluster "$@"
 take_lease
 renew_lease >/dev/null 2>&1 &
 renewer=$!
 recover
-# A shell runs its traps during "wait", but not during a command.
-helm upgrade --install "$release" "$@" &
+for argument; do
+    case $argument in --atomic* | --rollback-on-failure*) [ -z "$is_adopting" ] || argument=--wait ;; esac
+    shift
+    set -- "$@" "$argument"
+done
+# A shell runs its traps during "wait", but not during a command. A background command needs its input stated.
+{ helm upgrade --install "$release" "$@" <&3 & } 3<&0
 helm=$!
+echo "$helm" >"$tmp/helm"
 wait "$helm"
 helm=''
+rm "$tmp/helm"
 [ -n "$good" ] || exit 0
 read_history
 earlier=$(sed '$d; s/ .*//' "$tmp/history")

@@ -8,8 +8,16 @@ pub struct Suite {
     pub name: &'static str,
     source: Source,
     clock: Clock,
-    /// Whether `.ci/run` has time for it.
-    pub is_in_ci: bool,
+    /// The part that `.ci/run` has time for.
+    pub in_ci: Part,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Part {
+    Whole,
+    /// The tests with a simulated clock.
+    Simulated,
+    Nothing,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -32,20 +40,20 @@ enum Clock {
 }
 
 pub const ALL: [Suite; 14] = [
-    Suite { name: "rules", source: Source::Target, clock: Clock::Real, is_in_ci: true },
-    Suite { name: "scenarios", source: Source::Target, clock: Clock::Simulated, is_in_ci: true },
-    Suite { name: "slow_simulations", source: Source::SlowSimulations, clock: Clock::Simulated, is_in_ci: true },
-    Suite { name: "clusters", source: Source::Target, clock: Clock::Real, is_in_ci: true },
-    Suite { name: "earlier_releases", source: Source::Target, clock: Clock::Real, is_in_ci: true },
-    Suite { name: "interfaces", source: Source::Target, clock: Clock::Real, is_in_ci: true },
-    Suite { name: "lab", source: Source::Target, clock: Clock::Both, is_in_ci: true },
-    Suite { name: "rollouts", source: Source::Target, clock: Clock::Real, is_in_ci: true },
-    Suite { name: "manifests", source: Source::Target, clock: Clock::Both, is_in_ci: false },
-    Suite { name: "deploys", source: Source::Target, clock: Clock::Real, is_in_ci: false },
-    Suite { name: "simulation", source: Source::Package("simulation"), clock: Clock::Simulated, is_in_ci: true },
-    Suite { name: "decoders", source: Source::Package("decoders"), clock: Clock::Simulated, is_in_ci: true },
-    Suite { name: "xtask", source: Source::Package("xtask"), clock: Clock::Real, is_in_ci: true },
-    Suite { name: "clients", source: Source::Package("client-tests"), clock: Clock::Real, is_in_ci: false },
+    Suite { name: "rules", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
+    Suite { name: "scenarios", source: Source::Target, clock: Clock::Simulated, in_ci: Part::Whole },
+    Suite { name: "slow_simulations", source: Source::SlowSimulations, clock: Clock::Simulated, in_ci: Part::Whole },
+    Suite { name: "clusters", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
+    Suite { name: "earlier_releases", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
+    Suite { name: "interfaces", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
+    Suite { name: "lab", source: Source::Target, clock: Clock::Both, in_ci: Part::Simulated },
+    Suite { name: "rollouts", source: Source::Target, clock: Clock::Real, in_ci: Part::Nothing },
+    Suite { name: "manifests", source: Source::Target, clock: Clock::Both, in_ci: Part::Nothing },
+    Suite { name: "deploys", source: Source::Target, clock: Clock::Real, in_ci: Part::Nothing },
+    Suite { name: "simulation", source: Source::Package("simulation"), clock: Clock::Simulated, in_ci: Part::Whole },
+    Suite { name: "decoders", source: Source::Package("decoders"), clock: Clock::Simulated, in_ci: Part::Whole },
+    Suite { name: "xtask", source: Source::Package("xtask"), clock: Clock::Real, in_ci: Part::Whole },
+    Suite { name: "clients", source: Source::Package("client-tests"), clock: Clock::Real, in_ci: Part::Nothing },
 ];
 
 /// Starts the tests of a binary that [`build`] has built. With `SQUALL_BUILT`, they do not start Cargo again.
@@ -95,6 +103,12 @@ pub fn run(suites: &[&Suite], Budget(seconds): Budget) -> Stage {
         }
     }
     Stage { foreground: real, background: vec![(Priority::Low, simulated)], is_essential: false }
+}
+
+/// Like [`run`], with only the part of each suite that `.ci/run` has time for.
+pub fn run_in_ci(suites: &[&Suite], budget: Budget) -> Stage {
+    let whole = Vec::from_iter(suites.iter().copied().filter(|suite| suite.in_ci == Part::Whole));
+    Stage { foreground: run(&whole, budget).foreground, ..run(suites, budget) }
 }
 
 impl Suite {

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::plan::{Plan, Priority, Stage, Step};
-use crate::suites::{self, Budget, CARGO_TEST, Suite};
+use crate::suites::{self, Budget, CARGO_TEST, Part, Suite};
 use crate::{comparisons, lints};
 
 const SHORT: Budget = Budget(20);
@@ -67,6 +67,7 @@ impl Tier {
             }
             Self::Lint => vec![Stage::of(lints::all())],
             Self::Remaining => {
+                let run = suites::run_in_ci(&suites, SHORT);
                 vec![build, run, Stage::of([comparisons::kubectl(), comparisons::deploy_scripts(5), costs()])]
             }
             Self::Full => {
@@ -85,7 +86,7 @@ impl Tier {
         let is_included = |suite: &&Suite| match self {
             Self::Cluster | Self::PortableCluster | Self::Lint | Self::Packages(_) => false,
             Self::Quick => ["rules", "scenarios"].contains(&suite.name),
-            Self::Remaining | Self::Build => suite.is_in_ci,
+            Self::Remaining | Self::Build => suite.in_ci != Part::Nothing,
             Self::Default | Self::Full => true,
             Self::Suites(chosen) => chosen.contains(suite),
         };
@@ -93,7 +94,7 @@ impl Tier {
     }
 
     fn note(&self, included: &[&Suite]) -> Option<String> {
-        let others = suites::ALL.iter().filter(|suite| !included.contains(suite));
+        let others = suites::ALL.iter().filter(|suite| !included.contains(suite) || suite.in_ci == Part::Simulated);
         let others = Vec::from_iter(others.map(|suite| suite.name)).join(" ");
         match self {
             Self::Cluster => Some("Left to cargo test: the unit tests. It lists the other suites.".to_owned()),

@@ -56,14 +56,14 @@ async fn killed_run_is_taken_over_and_its_leftovers_are_removed() {
         (r#"-le "${seconds:-$duration}""#, "-ge 0"),
         (r#"set_state "${newest% *}" "$state""#, "true"),
         (r#"kubectl delete -f "$object""#, "true"),
-        ("kubectl apply set-last-applied", "false"),
+        ("kubectl apply set-last-applied", "true"),
     ];
     assert_needed(Check::Sweep(&flags, "version=2,extra=yes,field=yes"), &edits).await;
 }
 
 #[tokio::test]
 async fn first_install_runs_its_hooks() {
-    let edits = [("state=uninstalled", "state=failed")];
+    let edits = [("state=uninstalled ", "")];
     assert_needed(Check::Sweep("--fault kill-client", "version=1,hook=post-install"), &edits).await;
 }
 
@@ -84,12 +84,12 @@ async fn lost_response_does_not_lose_the_lease() {
 #[tokio::test]
 async fn run_that_cannot_renew_its_lease_stops_helm() {
     let steps = format!(
-        r#"{DEPLOY} version=1,hook=pre-install,seconds=100000 --timeout 60s 2>errors & run=$!
+        r#"{DEPLOY} version=1,hook=pre-install,seconds=100000 --timeout 30s 2>errors & run=$!
         wait_for kubectl get job migrate
         kubectl patch lease helm-deploy-web --type=merge -p '{{"spec": {{"holderIdentity": "other"}}}}'
         wait $run || true; grep 'could not be renewed' errors; [ "$(state)" = pending-install ]"#
     );
-    assert_needed(Check::Live(&steps), &[("kill -USR1 $$", "true")]).await;
+    assert_needed(Check::Live(&steps), &[("-lt $((duration - 3))", "-ge 0")]).await;
 }
 
 #[tokio::test]
@@ -120,8 +120,11 @@ async fn object_that_is_kept_wanted_or_foreign_is_no_leftover() {
     let failed = "deploy version=1; deploy version=2,broken=yes,extra=yes";
     let foreign = "kubectl annotate --overwrite configmap extra meta.helm.sh/release-name=other";
     for (steps, edit) in [
-        (format!("{failed},keep=yes || true"), (r"{.metadata.annotations.helm\.sh/resource-policy}", "")),
-        (format!("{failed} || true; {foreign}"), (r#"[ "$live" = "$uid $release" ]"#, r#"[ -n "$uid" ]"#)),
+        (format!("{failed},keep=yes || true"), (r"{.metadata.annotations.helm\\.sh/resource-policy}", "")),
+        (
+            format!("{failed} || true; {foreign}"),
+            (r#"[ "$owner" != "$release/$(helm env HELM_NAMESPACE)/" ]"#, "false"),
+        ),
         (format!("{failed} || true"), (r#"echo "$wanted" | grep -q "$uid""#, "false")),
     ] {
         let steps = format!("{steps}; deploy version=3; kubectl get configmap web; [ $(state) = deployed ]");
@@ -133,7 +136,31 @@ async fn object_that_is_kept_wanted_or_foreign_is_no_leftover() {
 #[tokio::test]
 async fn helm_and_kubectl_use_the_same_cluster_and_namespace() {
     let steps = "deploy version=1 -n shop --create-namespace; kubectl get lease helm-deploy-web -n shop
-        if deploy version=1 --kubeconfig \"$KUBECONFIG\"; then false; fi";
-    let edits = [("kubectl config set-context", "true"), ("--kube* | --dry-run*)", "--dry-run*)")];
+        if deploy version=1 --kubeconfig \"$KUBECONFIG\" || (export HELM_DRIVER=configmap; deploy version=1); then false; fi";
+    let edits =
+        [("kubectl config set-context", "true"), ("--kube* | --dry-run*)", "--dry-run*)"), ("/ | /secret*)", "*)")];
     assert_needed(Check::Live(steps), &edits).await;
+}
+
+#[tokio::test]
+async fn helm_does_not_outlive_a_killed_script() {
+    let steps = format!(
+        r#"{DEPLOY} version=1,hook=pre-install,seconds=100000 --timeout 20s >log 2>&1 & run=$!
+        wait_for kubectl get job migrate; helm=$(pgrep -P $run -x helm); kill -KILL $run; wait $run || true
+        has_ended() {{ ! ps -o stat= -p $helm | grep -qv Z; }}; wait_for has_ended; [ "$(state)" = pending-install ]"#
+    );
+    assert_needed(Check::Live(&steps), &[(r#"kill -KILL "$(cat "$tmp/helm")""#, "true")]).await;
+}
+
+#[tokio::test]
+async fn recovery_of_a_first_install_never_uninstalls() {
+    let steps = "deploy version=1,hook=post-install,seconds=100000 --timeout 1s || true
+        deploy version=2,broken=yes --atomic || true; kubectl get configmap web";
+    assert_needed(Check::Live(steps), &[("argument=--wait", "true")]).await;
+}
+
+#[tokio::test]
+async fn helm_gets_the_standard_input() {
+    let steps = "echo 'extra: true' | deploy version=1 -f -; kubectl get configmap extra";
+    assert_needed(Check::Live(steps), &[(" <&3", "")]).await;
 }

@@ -10,7 +10,7 @@ fn wrapped(remedy: &str) -> Option<Project> {
     let project = Project::new()?;
     let script = format!(
         "set -e; pending='owner=helm,status in (pending-install,pending-upgrade)'
-        since=$(kubectl get secrets -l \"$pending\" -o jsonpath='{{.items[*].metadata.labels.createdAt}}')
+        since=$(kubectl get secrets -l \"$pending\" -o jsonpath='{{.items[*].metadata.creationTimestamp}}')
         if [ -n \"$since\" ]; then {remedy}; fi
         helm upgrade --install web chart \"$@\""
     );
@@ -45,7 +45,9 @@ async fn rolling_back_removes_the_orphan_but_cannot_recover_a_first_install() {
 
 #[tokio::test]
 async fn taking_over_only_an_old_record_is_safe_if_the_next_run_comes_late() {
-    let Some(project) = wrapped("[ $(($(date +%s) - since)) -lt 30 ] || helm rollback web") else { return };
+    let Some(project) = wrapped("[ $(($(date +%s) - $(date +%s -d $since))) -lt 30 ] || helm rollback web") else {
+        return;
+    };
     let arguments = format!("--fault kill-client {NEXT} {INSTALL} {UPDATE}");
     project.sweep(&arguments).await.assert_needs_person("pendingRelease");
     project.sweep(&format!("--next-after 30s --fault overlap --for 5s {arguments}")).await.assert_safe();

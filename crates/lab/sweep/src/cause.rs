@@ -5,10 +5,10 @@ use std::fmt::{self, Display};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_lab::objects::Snapshot;
-use squall_lab::runner::Attempt;
+use squall_lab::objects::Written;
+use squall_lab::runner::ClientRecord;
 
-use crate::goal::HOOK_ANNOTATION;
+const DELETE_POLICY: &str = ".metadata.annotations.helm.sh/hook-delete-policy";
 
 /// Why an update needs a person.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -25,19 +25,21 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Returns the cause that a second run has run into. `before` is the state before the first run.
-    pub(crate) fn of(second: &Attempt, before: &Snapshot) -> Option<Self> {
-        let objects = &second.objects.objects;
+    /// Returns the cause that the second run of a client has run into.
+    pub(crate) fn of(ClientRecord { before, first, second, .. }: &ClientRecord) -> Option<Self> {
+        let second = second.as_ref()?;
         // The only value of a release is the state of its newest revision.
-        let pending = objects.iter().find(|it| it.values.get("").is_some_and(|state| state.starts_with("pending-")));
-        if let Some(release) = pending {
+        let is_pending = |it: &&Written| it.values.get("").is_some_and(|state| state.starts_with("pending-"));
+        if let Some(release) = second.objects.objects.iter().find(is_pending) {
             return Some(Self::PendingRelease(release.name.clone()));
         }
+        second.failure.as_ref()?;
         // A script may go on after an object that any run finds, such as its namespace.
-        let is_new = |name: &&String| before.objects.iter().all(|it| it.name != **name);
-        let name = second.refused_creations.iter().find(is_new).filter(|_| second.failure.is_some())?.clone();
-        let is_hook = objects.iter().any(|it| it.name == name && it.values.contains_key(HOOK_ANNOTATION));
-        Some(if is_hook { Self::HookLeftover(name) } else { Self::RepeatedCreate(name) })
+        let is_new = |name: &String| before.objects.iter().all(|it| it.name != *name);
+        let stays = |it: &Written| it.values.get(DELETE_POLICY).is_some_and(|it| !it.contains("before-hook-creation"));
+        let hook = first.objects.objects.iter().find(|it| stays(it) && is_new(&it.name));
+        let created = || second.refused_creations.iter().find(|name| is_new(name)).cloned().map(Self::RepeatedCreate);
+        hook.map(|it| Self::HookLeftover(it.name.clone())).or_else(created)
     }
 
     /// Says what to change.

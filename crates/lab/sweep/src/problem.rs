@@ -43,7 +43,8 @@ pub fn all(map: &Map) -> Vec<Problem<'_>> {
     for (update, grid) in map.updates.iter().enumerate() {
         for cell in &grid.cells {
             let mark = map.mark(grid, cell);
-            let key = (Reverse(mark), Reverse(&cell.finding.down), update, Reason::of(&cell.finding, mark));
+            let down = Some(&cell.finding.down).filter(|_| cell.finding.cause().is_none());
+            let key = (Reverse(mark), update, Reason::of(&cell.finding, mark), down);
             groups.entry(key).or_insert_with(|| Problem { map, grid, mark, cells: Vec::new() }).cells.push(cell);
         }
     }
@@ -51,6 +52,7 @@ pub fn all(map: &Map) -> Vec<Problem<'_>> {
     for problem in &mut problems {
         problem.cells.sort_by_key(|cell| cell.strikes.first().map(|strike| (strike.fault, strike.step)));
     }
+    problems.sort_by_key(|it| (Reverse(it.mark), it.cells.iter().all(|cell| cell.finding.down.is_empty())));
     problems
 }
 
@@ -172,22 +174,32 @@ impl<'a> Problem<'a> {
         format!("{}{also}.", self.first_window().unwrap_or_default())
     }
 
-    /// A remedy is verified if each of the cells has run with it, has been hit as before, and needs no person any more.
+    /// A remedy is verified if each of the cells has run with it, has been hit as before, needs no person any more,
+    /// and loses no more requests.
     fn remedy(&self, cause: &Cause) -> (&'static str, String) {
         let (Some(command), Cause::PendingRelease(_)) = (&self.grid.remedy, cause) else {
             return ("Advice", cause.advice().to_owned());
         };
         let tried = Vec::from_iter(self.cells.iter().filter_map(|cell| {
             let is_hit = |it: &&Finding| it.missed_faults <= cell.finding.missed_faults;
-            cell.with_remedy.as_ref().filter(|it| is_hit(it) && it.outcome != Outcome::Inconclusive)
+            Some((cell, cell.with_remedy.as_ref().filter(|it| is_hit(it) && it.outcome != Outcome::Inconclusive)?))
         }));
-        let failed = Vec::from_iter(tried.iter().filter(|finding| Mark::of(finding, 0) >= Mark::HalfDone));
+        let failed = Vec::from_iter(tried.iter().filter_map(|(cell, finding)| {
+            let loss = self.map.usual_loss(self.grid, cell).max(cell.finding.failed_requests);
+            (Mark::of(finding, loss) >= Mark::HalfDone || FailOn::AddedLoss.matches(finding, loss)).then_some(*finding)
+        }));
         let remedy = format!("Deploy with `{command}`, which holds a Lease and recovers the release.");
         let doubt = match (failed.first(), self.cells.len() - tried.len()) {
             (None, 0) => return ("Remedy", format!("{remedy} Verified in {}.", count(tried.len()))),
             (None, untried) => format!("It has no result for {}.", count(untried)),
             (Some(finding), _) => {
-                let why = finding.cause().map_or_else(|| finding.explanation(), |it| format!("{it}. {}", it.advice()));
+                let why = match finding.cause() {
+                    Some(cause) => format!("{cause}. {}", cause.advice()),
+                    None if Mark::of(finding, 0) < Mark::HalfDone => {
+                        format!("{} requests fail.", finding.failed_requests)
+                    }
+                    None => finding.explanation(),
+                };
                 format!("It is not enough for {}: {why}", count(failed.len()))
             }
         };

@@ -98,7 +98,7 @@ impl Baseline {
             detail: if state.is_empty() { cause } else { format!("{cause}; {state}") },
             down: down(&end.left),
             second_run: (self.afterwards != Afterwards::Nothing)
-                .then(|| second_run(end, damage, error, second.as_ref().and_then(|it| Cause::of(it, before)))),
+                .then(|| second_run(end, damage, error, Cause::of(client))),
         })
     }
 

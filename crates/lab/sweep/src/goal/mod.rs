@@ -18,7 +18,7 @@ use groups::{Group, Groups, Places, Transition, Versions, contains, differing_pl
 
 /// The kinds whose loss is named first.
 const LASTING_KINDS: [&str; 3] = ["PersistentVolumeClaim", "Service", "Secret"];
-pub const HOOK_ANNOTATION: &str = ".metadata.annotations.helm.sh/hook";
+const HOOK_ANNOTATION: &str = ".metadata.annotations.helm.sh/hook";
 
 /// The ends of an update without faults.
 #[derive(Debug)]
