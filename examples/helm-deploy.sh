@@ -127,8 +127,12 @@ recover() {
     newest=$(tail -n 1 "$tmp/history")
     case ${newest#* } in uninstalled) is_adopting=$good ;; esac
     case ${newest#* } in '' | deployed | uninstalled) return 0 ;; esac
-    good=${good:-$(awk '$2 == "deployed" || $2 == "superseded" {good = $1} END {print good + 0}' "$tmp/history")}
+    live=$(awk '$2 == "deployed" {new = $1} $2 == "superseded" {old = $1} END {print new ? new : old + 0}' "$tmp/history")
+    good=${good:-$live}
     on_lease annotate --overwrite lease "$lease" "good-revision=$good" >/dev/null
+    # A rollback that fails marks the bad revision as superseded, and the next one would go back to that.
+    bad=$(awk -v live="$live" '$1 > live && $2 == "superseded" {print $1}' "$tmp/history")
+    for revision in $bad; do set_state "$revision" failed; done
     state=failed
     # Helm runs the hooks of a first install only for a release that it takes to be absent. It adopts the objects.
     [ "$good" != 0 ] || grep -q deployed "$tmp/history" || state=uninstalled is_adopting=yes
@@ -173,10 +177,10 @@ describe() {
     uid='' owner=''
     [ -e "$1" ] || return 0
     helm_key='.metadata.annotations.meta\.helm\.sh/release'
-    live=$(kubectl get -f "$1" --ignore-not-found 2>"$tmp/error" -o jsonpath="{.metadata.uid} \
+    found=$(kubectl get -f "$1" --ignore-not-found 2>"$tmp/error" -o jsonpath="{.metadata.uid} \
 {$helm_key-name}/{$helm_key-namespace}/{.metadata.annotations.helm\\.sh/resource-policy}") ||
         grep -q 'no matches for kind' "$tmp/error" || fail "$(cat "$tmp/error")"
-    uid=${live%% *} owner=${live#* }
+    uid=${found%% *} owner=${found#* }
 }
 
 tmp=$(mktemp -d)

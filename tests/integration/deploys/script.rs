@@ -164,3 +164,10 @@ async fn helm_gets_the_standard_input() {
     let steps = "echo 'extra: true' | deploy version=1 -f -; kubectl get configmap extra";
     assert_needed(Check::Live(steps), &[(" <&3", "")]).await;
 }
+
+#[tokio::test]
+async fn failed_rollback_does_not_make_the_bad_version_the_next_target() {
+    let flags = format!("--fault lose-response --expect-failure {INSTALL}");
+    let check = Check::Sweep(&flags, "version=2,broken=yes --atomic");
+    assert_needed(check, &[(r#"set_state "$revision" failed"#, "true")]).await;
+}

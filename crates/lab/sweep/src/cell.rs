@@ -223,11 +223,11 @@ fn judge(record: &Record, trouble: Option<&Trouble>) -> (Outcome, String) {
     let has_settled = arms.iter().all(|arm| arm.expected.first().is_some_and(|settled| settled.instead.is_none()));
     // What a killed client has left is certain, even if it never settles or the machine was busy.
     let is_killed = record.client.iter().flat_map(|client| &client.first.failure).any(|it| it.is_interrupted);
-    let has_failed = record.client.as_ref().is_some_and(|it| it.first.failure.is_some() || it.overlapped.is_some());
+    let has_failed = trouble.is_some_and(|trouble| trouble.has_failed);
     let in_order = [
         (Outcome::Violation, reason(Verdict::Fail).filter(|_| verdict.is_cluster_at_fault)),
         (of_client, unfinished.clone().filter(|_| is_killed && failed.is_none())),
-        (Outcome::Unmet, reason(Verdict::Fail).filter(|_| !(has_settled || has_failed && unfinished.is_some()))),
+        (Outcome::Unmet, reason(Verdict::Fail).filter(|_| !(has_settled || has_failed))),
         (Outcome::Inconclusive, failed.map(|fault| format!("{}: {}", fault.text, fault.receipt.text))),
         (Outcome::Inconclusive, reason(Verdict::Inconclusive).filter(|_| is_in_doubt)),
         (of_client, unfinished),

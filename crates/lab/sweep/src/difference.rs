@@ -55,6 +55,13 @@ pub enum Difference {
 }
 
 impl Difference {
+    /// Returns whether a release is failed where it should be deployed, or the reverse. Neither state blocks an upgrade,
+    /// so an update that is meant to fail may end in both.
+    pub fn is_only_failure(&self) -> bool {
+        let is_final = |state: &String| state == "failed" || state == "deployed";
+        matches!(self, Self::Release { actual, expected, .. } if is_final(actual) && is_final(expected))
+    }
+
     /// Returns whether an object that should exist has other contents.
     pub const fn is_of_value(&self) -> bool {
         matches!(self, Self::Value { .. } | Self::Unchanged { .. } | Self::Changed { .. })

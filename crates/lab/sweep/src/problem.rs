@@ -29,8 +29,8 @@ enum Reason<'a> {
     Known(&'a Cause),
     /// The second run has destroyed these objects.
     Destroys(&'a [String]),
-    /// The second run ends with this line of output.
-    Fails(&'a str),
+    /// The second run ends with these words. Those with digits are left out, because they may be random.
+    Fails(Vec<&'a str>),
     /// The second run succeeds, but leaves this difference first.
     Leaves(Option<&'a String>),
     Other,
@@ -74,7 +74,10 @@ impl<'a> Reason<'a> {
         match &finding.second_run {
             Some(SecondRun { cause: Some(cause), .. }) => Self::Known(cause),
             Some(SecondRun { damage, .. }) if !damage.is_empty() => Self::Destroys(damage),
-            Some(SecondRun { error: Some(error), .. }) => Self::Fails(error.lines().last().unwrap_or_default()),
+            Some(SecondRun { error: Some(error), .. }) => {
+                let words = error.lines().last().unwrap_or_default().split(' ');
+                Self::Fails(words.filter(|word| !word.contains(|letter: char| letter.is_ascii_digit())).collect())
+            }
             Some(SecondRun { left, .. }) if mark == Mark::NeedsPerson => Self::Leaves(left.first()),
             Some(_) | None => Self::Other,
         }
@@ -98,7 +101,7 @@ impl<'a> Problem<'a> {
             (Reason::Destroys(_), _) => format!("`{}` destroys what it should keep", self.grid.name),
             (Reason::Fails(_), _) => format!("The second run of `{}` fails", self.grid.name),
             (Reason::Leaves(_), _) => {
-                format!("The second run of `{}` succeeds, but does not finish it", self.grid.name)
+                format!("The second run of `{}` exits as usual, but does not finish it", self.grid.name)
             }
             (Reason::Other, _) => format!("`{}` {}", self.grid.name, self.mark.verb()),
         };

@@ -68,7 +68,7 @@ impl Sweeper {
         let is_failing = update.is_meant_to_fail();
         if is_failing {
             let left = goal.differences_from_old(&client.before, &client.first.objects, &client.first.objects);
-            let left = Vec::from_iter(left.iter().map(ToString::to_string));
+            let left = Vec::from_iter(left.iter().filter(|it| !it.is_only_failure()).map(ToString::to_string));
             ensure!(left.is_empty(), "it fails, but does not restore the old version: {}", listed(&left));
         }
         let newer = of_newer.map(|(twice, once)| self.newer_versions([&twice, &once], [&main, &first], settings));
@@ -102,11 +102,10 @@ impl Sweeper {
         }
         let baseline = Baseline {
             writes: main.writes,
-            own: Version { goal, serving },
+            own: Version { goal, serving, is_failing },
             newer,
             serving_before,
             afterwards: update.afterwards,
-            is_failing,
             repetition_writes: twice.client.and_then(|client| client.second).is_some_and(|it| it.has_written),
         };
         self.updates.push(Recorded { update, steps, baseline });
@@ -128,6 +127,7 @@ impl Sweeper {
         };
         let [Some(one), Some(other)] = after_update.map(as_one_run) else { bail!("the next run has not come") };
         let version = |records: [&Record; 2], one: &ClientRecord, other: &ClientRecord| Version {
+            is_failing: false,
             goal: Goal::new(one, other, Some(&twice), &settings.ignored),
             serving: serving_in_both([(records[0], one.first.settled_at), (records[1], other.first.settled_at)]),
         };

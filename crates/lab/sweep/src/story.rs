@@ -21,8 +21,6 @@ pub struct Baseline {
     pub serving_before: Serving,
     /// What follows a run that does not reach the goal.
     pub afterwards: Afterwards,
-    /// Whether the update is meant to fail.
-    pub is_failing: bool,
     /// Whether a repetition writes anything. If that is meant to fail, only this tells it from a refusal to start.
     pub repetition_writes: bool,
 }
@@ -32,6 +30,8 @@ pub struct Version {
     pub goal: Goal,
     /// The Services that have ready pods then.
     pub serving: Serving,
+    /// Whether the deploy is meant to fail.
+    pub is_failing: bool,
 }
 
 /// The story of an update that did not simply finish.
@@ -39,6 +39,8 @@ pub struct Trouble {
     /// What the first run has left.
     pub outcome: Outcome,
     pub detail: String,
+    /// Whether a failure or an overlap explains a cluster that does not settle.
+    pub has_failed: bool,
     pub second_run: Option<SecondRun>,
     /// The Services that are down at the end.
     pub down: Vec<String>,
@@ -56,7 +58,7 @@ impl Baseline {
     pub fn trouble(&self, client: &ClientRecord, writes: &[Write], serving: &Serving) -> Option<Trouble> {
         let ClientRecord { before, first, second, .. } = client;
         let goal = &self.own.goal;
-        let differences = goal.differences(before, &first.objects);
+        let differences = self.own.differences(before, &first.objects);
         let missing_write = self.missing_write(writes).filter(|_| first.failure.is_some());
         let first_damage = goal.damage(&first.objects);
         let has_finished = differences.is_empty() && missing_write.is_none();
@@ -81,7 +83,7 @@ impl Baseline {
                 format!("the client ended before the step \"{}\"", step::describe(write))
             }
             (_, Some(failure)) => failure.text.clone(),
-            (_, None) if self.is_failing => "the client failed, as it should".to_owned(),
+            (_, None) if self.own.is_failing => "the client failed, as it should".to_owned(),
             (_, None) => "the client reported success".to_owned(),
         };
         let state = match (is_intact, has_finished && first_damage.is_empty()) {
@@ -96,6 +98,7 @@ impl Baseline {
         Some(Trouble {
             outcome: if is_intact { Outcome::RolledBack } else { Outcome::HalfDone },
             detail: if state.is_empty() { cause } else { format!("{cause}; {state}") },
+            has_failed: first.failure.is_some() || self.own.is_failing,
             down: down(&end.left),
             second_run: (self.afterwards != Afterwards::Nothing)
                 .then(|| second_run(end, damage, error, Cause::of(client))),
@@ -133,6 +136,7 @@ impl Baseline {
         (run.result != Repair::Repaired).then(|| Trouble {
             outcome: Outcome::HalfDone,
             detail,
+            has_failed: true,
             down: down(&at_end),
             second_run: Some(run),
         })
@@ -186,7 +190,7 @@ impl Baseline {
         after: &Snapshot,
         serving: &Serving,
     ) -> Vec<Difference> {
-        with_services(version.goal.differences(before, after), serving, &version.serving, &self.serving_before)
+        with_services(version.differences(before, after), serving, &version.serving, &self.serving_before)
     }
 
     fn of_old(&self, differences: Vec<Difference>, serving: &Serving) -> Vec<Difference> {
@@ -201,12 +205,20 @@ impl Baseline {
 
     /// Returns how the second run has failed.
     fn error(&self, second: Option<&Attempt>, end: &End) -> Option<String> {
-        let must_write = self.is_failing && self.afterwards == Afterwards::Repeat && self.repetition_writes;
+        let must_write = self.own.is_failing && self.afterwards == Afterwards::Repeat && self.repetition_writes;
         match second {
             Some(Attempt { failure: Some(failure), .. }) => Some(failure.to_string()),
             Some(second) => (must_write && !second.has_written).then(|| "it failed before its first write".to_owned()),
             None => (!end.left.is_empty()).then(|| "none, because the first made all its writes".to_owned()),
         }
+    }
+}
+
+impl Version {
+    fn differences(&self, before: &Snapshot, after: &Snapshot) -> Vec<Difference> {
+        let mut differences = self.goal.differences(before, after);
+        differences.retain(|difference| !(self.is_failing && difference.is_only_failure()));
+        differences
     }
 }
 

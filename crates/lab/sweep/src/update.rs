@@ -226,11 +226,9 @@ impl Update {
     #[must_use]
     pub fn with(&self, strikes: &[(&Row, &step::Step)], size: Size) -> Stages {
         let mut steps = vec![Step::Record(StartRecording { record: Recording::ClientWrites })];
-        let mut client = if self.afterwards == Afterwards::Next {
-            self.followed_by(self.next_deploy())
-        } else {
-            self.client.clone()
-        };
+        // A pipeline cannot tell the failure that is meant from any other.
+        let is_always_followed = self.afterwards == Afterwards::Next || self.is_meant_to_fail();
+        let mut client = if is_always_followed { self.followed_by(&self.client.repair) } else { self.client.clone() };
         for ((row, step), number) in strikes.iter().zip(1..) {
             let write = step.position.clone();
             let (fault, trigger, healing) = match &row.effect {
