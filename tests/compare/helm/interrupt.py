@@ -129,7 +129,10 @@ def on_kubernetes(
         threading.Thread(target=proxy.serve_forever, args=(0.05,)).start()
         script, proxied = Path(directory, "step.sh"), Path(directory, "kubeconfig")
         script.write_text(shlex.join(upgrade))
-        proxied.write_text(re.sub(r"https://[\w.:]+", f"http://127.0.0.1:{proxy.server_port}", kubeconfig.read_text()))
+        config = json.loads(kubeconfig.read_text())
+        config["clusters"][0]["cluster"] = {"server": f"http://127.0.0.1:{proxy.server_port}"}
+        config["users"][0]["user"] = {}
+        proxied.write_text(json.dumps(config))
         # The output ends when Helm does, which may be after its shell.
         step = subprocess.Popen(
             ["bash", "-e", script],
