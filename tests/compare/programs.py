@@ -38,9 +38,15 @@ class Programs:
             return
         self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(dir=MEMORY if MEMORY.is_dir() else None)))
         self._certificate("ca", "/CN=ca")
-        signed = "-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext subjectAltName=IP:127.0.0.1"
-        self._certificate("server", "/CN=apiserver", signed)
-        self._certificate("admin", "/O=system:masters/CN=admin", signed)
+        self.sign("server", "/CN=apiserver")
+        self.sign("admin", "/O=system:masters/CN=admin")
+
+    def sign(self, name: str, subject: str) -> None:
+        """Write a key and a certificate that the server trusts."""
+        # Squall's gRPC client checks the name, whatever the address is.
+        names = "subjectAltName=IP:127.0.0.1,DNS:apiserver.squall"
+        signed = f"-CA ca.crt -CAkey ca.key -addext basicConstraints=CA:FALSE -addext {names}"
+        self._certificate(name, subject, signed)
 
     def start_squall(self, squall: Path) -> tuple[int, subprocess.Popen[bytes]]:
         """Start Squall's apiserver, and return its port."""

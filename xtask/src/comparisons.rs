@@ -13,9 +13,23 @@ const REAL_NODES: Need = Need {
 
 pub fn kubectl() -> Step {
     let line = "tests/compare/run kubectl {ci}/squall --kubectl target/kubectl/1.36/bin/kubectl";
-    let kubectl = Need::provided("kubectl 1.36", "test -x target/kubectl/1.36/bin/kubectl");
-    let needs = [kubectl, Need::OPENSSL, Need::PYTHON, Need::USER_NAMESPACES];
+    let needs = [kubectl_binary(), Need::OPENSSL, Need::PYTHON, Need::USER_NAMESPACES];
     Step::new("kubeconfig forms, compared with kubectl", [line]).needing(&needs)
+}
+
+/// Returns the comparison of `count` generated commands.
+pub fn commands(count: usize) -> Step {
+    let line =
+        format!("tests/compare/run commands {{ci}}/squall --kubectl target/kubectl/1.36/bin/kubectl --count {count}");
+    Step::new("generated commands, compared with kubectl", [line]).needing(&[
+        kubectl_binary(),
+        Need::OPENSSL,
+        Need::PYTHON,
+    ])
+}
+
+fn kubectl_binary() -> Need {
+    Need::provided("kubectl 1.36", "test -x target/kubectl/1.36/bin/kubectl")
 }
 
 /// Returns the sweeps of `count` deploy scripts with a planted defect, and of as many sound ones.
@@ -58,6 +72,7 @@ pub fn real() -> Vec<Step> {
     vec![
         porcupine(),
         deploy_scripts(100),
+        commands(3000),
         Step::new("applications, compared with real programs", ["tests/compare/run application {ci}/squall"])
             .needing(&[Need::PYTHON, Need::USER_NAMESPACES]),
         Step::new("controllers, compared with kube-controller-manager", controllers).needing(&[MICROMAMBA]),

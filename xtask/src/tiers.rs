@@ -68,7 +68,9 @@ impl Tier {
             Self::Lint => vec![Stage::of(lints::all())],
             Self::Remaining => {
                 let run = suites::run_in_ci(&suites, SHORT);
-                vec![build, run, Stage::of([comparisons::kubectl(), comparisons::deploy_scripts(5), costs()])]
+                let steps =
+                    [comparisons::kubectl(), comparisons::commands(200), comparisons::deploy_scripts(5), costs()];
+                vec![build, run, Stage::of(steps)]
             }
             Self::Full => {
                 let lints = lints::all().into_iter().chain([lints::go_with_kubernetes(), lints::doc_links()]);

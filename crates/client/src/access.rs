@@ -38,6 +38,11 @@ impl Client {
     /// Checks whether the user may perform a verb on a resource. The resource need not exist.
     pub async fn can_i(&self, verb: &str, target: &ResourceRef, subresource: &str) -> Result<Review, Error> {
         let resource = Resource { subresource: subresource.to_owned(), ..target.to_proto() };
+        self.can_i_on(verb, resource).await
+    }
+
+    /// Like [`Self::can_i`], for a resource that need not be a kind, such as `users` or `*`.
+    pub async fn can_i_on(&self, verb: &str, resource: Resource) -> Result<Review, Error> {
         self.review(ReviewRequest { verb: verb.to_owned(), resource: Some(resource), path: String::new() }).await
     }
 

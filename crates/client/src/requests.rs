@@ -39,6 +39,11 @@ impl Reply {
         Ok(Object::from_any(&self.object)?)
     }
 
+    /// Decodes the reply of the `scale` subresource.
+    pub fn scale(&self) -> Result<Scale, Error> {
+        decode_scale(&self.object)
+    }
+
     /// Decodes only the object's revision.
     pub fn revision(&self) -> Result<u64, Error> {
         let object: Versioned = Message::decode(self.object.value.as_slice()).map_err(squall_api::Error::internal)?;
@@ -302,7 +307,7 @@ impl Client {
         let json = serde_json::to_vec(scale).map_err(|error| squall_api::Error::bad_request(error.to_string()))?;
         let manifest = proto::Manifest { encoding: Some(Encoding::Json(json.into())) };
         let reply = self.update(&object.clone().subresource("scale"), manifest, proto::WriteOptions::default()).await?;
-        decode_scale(&reply.object)
+        reply.scale()
     }
 
     /// Streams the logs of a container. `params` holds the options, such as `follow`; its `resource` is ignored.

@@ -22,8 +22,9 @@ use crate::output::line_error;
 use crate::point_in_time::{self, PointInTime};
 use crate::{kubeconfig, request_log};
 
-/// The field manager for writes by commands. It does not depend on the binary name.
-pub const FIELD_MANAGER: &str = "ctl";
+/// The field manager of commands that have none of their own. The server hands the fields of client-side apply over to this
+/// name only.
+pub const FIELD_MANAGER: &str = "kubectl";
 
 /// A client and a namespace.
 pub struct Context {

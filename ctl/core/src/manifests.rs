@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::download;
 use crate::failure::Failure;
 
-/// One document and the file that contains it.
+/// One document, with the namespace that it is meant for, and the file that contains it.
 #[derive(Debug, Clone)]
 pub struct Document {
     pub json: Value,
@@ -89,21 +89,30 @@ pub async fn read(
     let selector = Selector::parse(selector.unwrap_or_default()).map_err(Failure::error)?;
     let mut documents = Vec::new();
     let mut footprint = Footprint::default();
-    for path in paths.iter().flat_map(|path| expand_paths(path)) {
-        for path in list_files(&path, depth)? {
-            let (file, text) = read_file(&path).await?;
-            let values = manifest::documents_within(&text, &mut footprint)
-                .map_err(|problem| Failure::error(format!("error parsing {file}: {problem}")))?;
-            for json in values {
-                match document(context, json, &file).await {
-                    Ok(document) => documents.push(document),
-                    Err(failure) => failures.push(failure),
-                }
+    for path in files_of(paths, depth)? {
+        let (file, text) = read_file(&path).await?;
+        let values = manifest::documents_within(&text, &mut footprint)
+            .map_err(|problem| Failure::error(format!("error parsing {file}: {problem}")))?;
+        for json in values {
+            match document(context, json, &file).await {
+                Ok(document) => documents.push(document),
+                Err(failure) => failures.push(failure),
             }
         }
     }
     documents.retain(|document| selector.matches(&document.labels()));
     Ok(documents)
+}
+
+/// Returns the files that the values of `-f` stand for.
+pub fn files_of(paths: &[PathBuf], depth: Depth) -> Result<Vec<PathBuf>, Failure> {
+    let lists = paths.iter().flat_map(|path| expand_paths(path)).map(|path| list_files(&path, depth));
+    match lists.collect::<Result<Vec<_>, _>>()?.concat() {
+        files if files.is_empty() => {
+            Err(Failure::error(format!("error reading {paths:?}: recognized file extensions are [.json .yaml .yml]")))
+        }
+        files => Ok(files),
+    }
 }
 
 /// Like [`read`], but fails if there are no documents. `command` is the command name to use in the error.
@@ -198,13 +207,11 @@ async fn read_file(path: &Path) -> Result<(String, String), Failure> {
     let name = path.display().to_string();
     let unreadable = |error: std::io::Error| Failure::error(format!("reading {name}: {error}"));
     let is_url = name.starts_with("http://") || name.starts_with("https://");
-    if (name == "-" || is_url) && is_simulated() {
-        return Err(Failure::error(format!("reading {name}: a command in a simulation can only read files")));
-    }
     if name == "-" {
-        return Ok(("STDIN".to_owned(), files::text_of(std::io::stdin()).map_err(unreadable)?));
+        return Ok(("STDIN".to_owned(), read_stdin()?));
     }
     if is_url {
+        require_real_input(&name)?;
         return Ok((name.clone(), download::text(&name).await?));
     }
     if !resolve(path).exists() {
@@ -213,7 +220,20 @@ async fn read_file(path: &Path) -> Result<(String, String), Failure> {
     Ok((name.clone(), files::text(resolve(path)).map_err(unreadable)?))
 }
 
-async fn document(context: &Context, json: Value, file: &str) -> Result<Document, Failure> {
+/// Reads standard input.
+pub fn read_stdin() -> Result<String, Failure> {
+    require_real_input("-")?;
+    files::text_of(std::io::stdin()).map_err(|error| Failure::error(format!("reading -: {error}")))
+}
+
+fn require_real_input(name: &str) -> Result<(), Failure> {
+    match is_simulated() {
+        true => Err(Failure::error(format!("reading {name}: a command in a simulation can only read files"))),
+        false => Ok(()),
+    }
+}
+
+async fn document(context: &Context, mut json: Value, file: &str) -> Result<Document, Failure> {
     let text = |field: &str| json.get(field).and_then(Value::as_str).unwrap_or_default().to_owned();
     let api_version = text("apiVersion");
     let kind_name = text("kind");
@@ -252,6 +272,10 @@ async fn document(context: &Context, json: Value, file: &str) -> Result<Document
         (true, false) => manifest_namespace,
         (true, true) => context.namespace.clone(),
     };
+    if let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.remove("namespace");
+        metadata.extend((!namespace.is_empty()).then(|| ("namespace".to_owned(), namespace.as_str().into())));
+    }
     Ok(Document { json, file: file.to_owned(), kind, namespace })
 }
 

@@ -1,10 +1,13 @@
 //! Read-modify-write of one object, with retries after a conflict.
 
+use serde_json::Value;
 use squall_api::core::v1::PodSpec;
 use squall_api::error::Reason;
 use squall_api::kinds::SchemaDefinedObject;
+use squall_api::patch::{Patch, PatchType, Problem};
 use squall_api::{Kind, Object, patch};
-use squall_client::{ResourceRef, WriteOptions, manifest};
+use squall_client::{WriteOptions, manifest};
+use squall_proto::schema::Message;
 
 use crate::cli::DryRun;
 use crate::context::Context;
@@ -46,7 +49,26 @@ pub const fn patch_type(kind: Kind) -> &'static str {
     if kind.is_custom() { patch::MERGE } else { patch::STRATEGIC }
 }
 
-/// Fetches an object, applies `change` to it and writes it back, retrying after a conflict.
+/// Applies a patch as the server would, but without defaults or validation.
+pub fn patch_locally(
+    kind: Kind,
+    mut json: Value,
+    content_type: &str,
+    patch: &Value,
+) -> Result<Value, squall_api::Error> {
+    let patch_type = PatchType::parse(content_type)?;
+    if patch_type == PatchType::Strategic && kind.is_custom() {
+        return Err(squall_api::Error::bad_request(
+            "a custom resource takes no strategic merge patch; try --type merge",
+        ));
+    }
+    Patch::parse(patch_type, patch.to_string().as_bytes())
+        .and_then(|patch| patch.apply(&mut json, Message::find(kind.info().message)))
+        .map_err(|(Problem::Malformed(text) | Problem::Inapplicable(text))| squall_api::Error::bad_request(text))?;
+    Ok(json)
+}
+
+/// Applies `change` to an object and writes it back. After a conflict, it fetches the object and starts again.
 ///
 /// An update never overwrites a concurrent change, but during a rollout each one may conflict with a write of the
 /// status. The last attempt therefore sends only the changed fields, as kubectl always does.
@@ -54,13 +76,13 @@ pub const fn patch_type(kind: Kind) -> &'static str {
 /// Returns the changed object, or `None` if the change has no effect. With `--dry-run=client`, nothing is written.
 pub async fn modify(
     context: &Context,
-    resource: &ResourceRef,
+    mut before: Object,
     dry_run: DryRun,
     field_manager: Option<&str>,
     mut change: impl FnMut(&mut Object) -> Result<(), Failure>,
 ) -> Result<Option<Object>, Failure> {
+    let resource = &selection::reference(&before);
     for attempt in 1.. {
-        let before = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
         let mut after = before.clone();
         change(&mut after)?;
         if after == before {
@@ -82,7 +104,9 @@ pub async fn modify(
                 warnings(&reply.warnings);
                 return Ok(Some(reply.object()?));
             }
-            Err(error) if error.is(Reason::Conflict) && attempt < MAX_ATTEMPTS => {}
+            Err(error) if error.is(Reason::Conflict) && attempt < MAX_ATTEMPTS => {
+                before = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
+            }
             Err(error) => return Err(error.into()),
         }
     }

@@ -16,7 +16,7 @@ pub fn sort(objects: &mut [Object], path: Option<&str>) -> Result<(), Failure> {
     let path = Path::relaxed(text).map_err(Failure::error)?;
     let key = |object: &Object| {
         let json = object.to_json();
-        path.find(&json).first().map(|value| (*value).clone())
+        path.find(&json).ok()?.first().map(|value| (*value).clone())
     };
     if !objects.is_empty() && objects.iter().all(|object| key(object).is_none()) {
         return Err(Failure::error(format!("couldn't find any field with path \"{{{text}}}\" in the list of objects")));

@@ -60,7 +60,7 @@ async fn apply_keeps_fields_added_by_others() {
         containers.iter().map(|container| (container.name.as_str(), container.image.as_str())).collect();
     assert_eq!(images, [("sidecar", "luksa/kubia:v1"), ("nodejs", "luksa/kubia:v2")]);
     let managers: Vec<&str> = kubia.metadata.managed_fields.iter().map(|entry| entry.manager.as_str()).collect();
-    assert!(managers.contains(&"ctl-client-side-apply"), "{managers:?}");
+    assert!(managers.contains(&"kubectl-client-side-apply"), "{managers:?}");
 }
 
 #[tokio::test]

@@ -96,7 +96,7 @@ impl PrinterColumn {
     /// Returns the text of the column for an object; empty if the object has no such value.
     #[must_use]
     pub fn cell(&self, object: &Value, now: Timestamp) -> String {
-        let found = self.path.as_ref().and_then(|path| path.find(object).into_iter().next());
+        let found = self.path.as_ref().and_then(|path| path.find(object).ok()?.into_iter().next());
         let Some(found) = found else { return String::new() };
         match (self.column.r#type.as_str(), found) {
             (_, Value::Null) => String::new(),

@@ -167,7 +167,8 @@ impl Sweeper {
             for (strikes, grid) in plan.strikes.iter_mut().zip(&map.updates) {
                 *strikes = plan::quick(strikes, &grid.steps, rows, seed);
             }
-            map.left_out_by.insert(format!("--quick tries each fault of the cluster at only {QUICK_SAMPLE} steps"));
+            map.left_out_by
+                .insert(format!("--quick tries only {QUICK_SAMPLE} steps of a fault that spares the client"));
         }
         plan
     }

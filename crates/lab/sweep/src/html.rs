@@ -49,7 +49,7 @@ fn describe(problem: &Problem<'_>) -> Markup {
             summary { b.cell.(class(problem.mark)) { (problem.mark.legend().0) } " " (prose(&problem.title())) }
             dl {
                 @for (label, text) in problem.facts() { dt { (label) } dd.evidence { (prose(&text)) } }
-                @if !problem.output().is_empty() { dt { "Output" } dd.evidence { (problem.output().join("\n")) } }
+                @if !problem.last_output().is_empty() { dt { "Output" } dd.evidence { (problem.last_output().join("\n")) } }
                 dt { "Replay" } dd { code { (problem.example().replay) } }
             }
         }

@@ -357,7 +357,7 @@ impl Grid {
     pub fn remarks(&self) -> Vec<String> {
         let usual = match &self.without_faults {
             Finding { outcome: Outcome::LostRequests, failed_requests: count @ 2.., .. } => {
-                Some(format!("Even without faults, the update loses {count} requests."))
+                Some(format!("Even without faults, the update loses {count} requests; `squall test` finds the cause."))
             }
             finding => (finding.outcome > Outcome::Finished).then(|| {
                 format!("Even without faults, the update {}: {}.", Mark::of(finding, 0).verb(), finding.detail)

@@ -14,10 +14,10 @@ const MAX_STEPS: usize = 30;
 
 /// Returns the summary.
 #[must_use]
-pub fn markdown(map: &Map, fail_on: &[FailOn]) -> String {
+pub fn markdown(map: &Map, verdict: Verdict, fail_on: &[FailOn]) -> String {
     let mut problems = problem::important(map, fail_on);
     let hidden = problems.split_off(problems.len().min(MAX_PROBLEMS)).len();
-    let mut parts = vec![heading(summary::verdict(map, fail_on)), list(&summary::results(map))];
+    let mut parts = vec![heading(verdict), list(&summary::results(map))];
     parts.extend(problems.iter().flat_map(describe));
     parts.extend((hidden > 0).then(|| format!("The HTML report has {hidden} more causes.")));
     let steps = map.updates.iter().flat_map(|grid| text::steps(grid, |by_client| by_client, MAX_STEPS));
@@ -59,7 +59,7 @@ fn describe(problem: &Problem<'_>) -> [String; 4] {
     [
         format!("### {}: {}", problem.mark.legend().1, one_line(&problem.title())),
         Vec::from_iter(facts).join("\n"),
-        code_block("text", &problem.output().join("\n")),
+        code_block("text", &problem.last_output().join("\n")),
         code_block("sh", &problem.example().replay),
     ]
 }

@@ -121,6 +121,7 @@ impl<'a> Problem<'a> {
                 facts.extend((!left.is_empty()).then(|| ("Left", format!("{}{version}.", listed(left)))));
                 facts.extend(cause.as_ref().map(|cause| self.remedy(cause)));
             }
+            None if second_run.is_some() => facts.push(("Result", format!("Before the second run: {detail}"))),
             None => facts.push(("Result", detail.clone())),
         }
         facts
@@ -128,7 +129,7 @@ impl<'a> Problem<'a> {
 
     /// Returns the end of the output of a second run that has failed for an unknown cause.
     #[must_use]
-    pub fn output(&self) -> Vec<&'a str> {
+    pub fn last_output(&self) -> Vec<&'a str> {
         let run =
             self.example().finding.second_run.as_ref().filter(|it| matches!(it.cause, None | Some(Cause::Overlap)));
         let lines = Vec::from_iter(run.iter().flat_map(|run| &run.error).flat_map(|it| it.lines().map(str::trim)));
@@ -148,14 +149,18 @@ impl<'a> Problem<'a> {
         let in_row = cells.iter().filter_map(|cell| cell.strikes.first()).filter(|strike| strike.fault == fault);
         let steps = Vec::from_iter(BTreeSet::from_iter(in_row.map(|strike| strike.step)));
         let series = steps.chunk_by(|step, next| step + 1 == *next).min_by_key(|series| Reverse(series.len()))?;
-        let write = |index: usize| {
-            let step = grid.steps.get(index)?;
-            let object = if step.object.is_empty() { &step.position.resource } else { &step.object };
-            Some(format!("the write of {object} (step {})", index + 1))
+        let object = |index: usize| {
+            grid.steps
+                .get(index)
+                .map(|step| if step.object.is_empty() { &step.position.resource } else { &step.object })
         };
+        let write = |index: usize| Some(format!("the write of {} (step {})", object(index)?, index + 1));
         let (first, next) = (*series.first()?, series.last()? + 1);
         // A fault strikes after its write. The window is known to end only where the next step has been tried too.
         let time = match map.shown(grid).contains_key(&Strike { step: next, fault }) {
+            true if object(first) == object(next) => {
+                format!("between two writes of {} (steps {} and {})", object(first)?, first + 1, next + 1)
+            }
             true => format!("between {} and {}", write(first)?, write(next)?),
             false if series.len() == 1 => format!("at {}", write(first)?),
             false => format!("at any step from {} to {}", write(first)?, write(next - 1)?),

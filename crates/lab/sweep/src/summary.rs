@@ -2,18 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use squall_referee::verdict::Outcome as Verdict;
-
 use crate::cell::Outcome;
 use crate::map::{Cell, Grid, Map};
 use crate::mark::{FailOn, Mark};
 use crate::{problem, row};
-
-/// Returns the verdict that decides the exit code.
-pub fn verdict(map: &Map, fail_on: &[FailOn]) -> Verdict {
-    let missing = map.series.missing().map(|_| Verdict::Inconclusive);
-    map.test_cases(fail_on).iter().map(|case| case.outcome).chain(missing).max().unwrap_or(Verdict::Pass)
-}
 
 /// Returns the whole summary. It starts with the worst window, and sets apart what is not due to the update.
 pub fn sentences(map: &Map) -> Vec<String> {
@@ -71,7 +63,7 @@ pub fn gaps(map: &Map) -> Vec<String> {
     let left_out = map.size.saturating_sub(map.cells().count());
     if left_out > 0 {
         let causes: Vec<String> = map.series.missing().into_iter().chain(map.left_out_by.iter().cloned()).collect();
-        summary.push(format!("{left_out} of {} cells were left out, at random: {}.", map.size, causes.join(", ")));
+        summary.push(format!("{left_out} of {} cells were left out, at random: {}.", map.size, causes.join("; ")));
     }
     summary.extend(map.doubt().map(str::to_owned));
     summary

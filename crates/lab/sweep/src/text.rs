@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use squall_lab::runner::Backend;
+use squall_referee::verdict::Outcome as Verdict;
 
 use crate::map::{Grid, Map};
-use crate::mark::FailOn;
+use crate::mark::{FailOn, Mark};
 use crate::plan::Strike;
 use crate::problem::{self, Problem};
 use crate::{remedy, row, summary};
@@ -23,10 +24,10 @@ const MAX_STEPS: usize = 12;
 
 /// Returns one screen: the verdict, the important problems, the steps of the client, and the grids.
 #[must_use]
-pub fn summary(map: &Map, fail_on: &[FailOn]) -> String {
+pub fn summary(map: &Map, verdict: Verdict, fail_on: &[FailOn]) -> String {
     let mut problems = problem::important(map, fail_on);
     let hidden = problems.split_off(problems.len().min(MAX_PROBLEMS)).len();
-    let mut parts = vec![verdict(map, fail_on)];
+    let mut parts = vec![headline(map, verdict)];
     parts.extend(problems.iter().map(describe));
     parts.extend(map.updates.iter().map(|grid| steps(grid, |by_client| by_client, MAX_STEPS)));
     let has_client_rows = map.faults.iter().any(|name| row::is_of_client(name));
@@ -44,13 +45,15 @@ pub fn summary(map: &Map, fail_on: &[FailOn]) -> String {
 
 /// Returns all problems, steps and losses.
 #[must_use]
-pub fn details(map: &Map, fail_on: &[FailOn]) -> String {
-    let mut parts = vec![verdict(map, fail_on)];
+pub fn details(map: &Map, verdict: Verdict) -> String {
+    let mut parts = vec![headline(map, verdict)];
     for problem in problem::all(map) {
         let evidence = format!("For example, {}", problem.example().finding.explanation());
         // The indented lines are the output of a command.
         let evidence = evidence.lines().flat_map(|it| if it.starts_with(' ') { vec![it.to_owned()] } else { wrap(it) });
-        parts.extend([describe(&problem), evidence.collect()]);
+        parts.push(describe(&problem));
+        // Otherwise the description has said it all.
+        parts.extend((problem.mark >= Mark::NeedsPerson).then(|| evidence.collect()));
     }
     parts.extend(map.updates.iter().map(|grid| steps(grid, |_| true, usize::MAX)));
     parts.push(grids(map, |_| true));
@@ -76,12 +79,9 @@ fn joined(parts: &[Vec<String>]) -> String {
     Vec::from_iter(parts.iter().filter(|lines| !lines.is_empty()).map(|lines| lines.join("\n") + "\n")).join("\n")
 }
 
-fn verdict(map: &Map, fail_on: &[FailOn]) -> Vec<String> {
+fn headline(map: &Map, verdict: Verdict) -> Vec<String> {
     let mut sentences = summary::results(map);
-    sentences
-        .iter_mut()
-        .take(1)
-        .for_each(|first| first.insert_str(0, &format!("{}: ", summary::verdict(map, fail_on))));
+    sentences.iter_mut().take(1).for_each(|first| first.insert_str(0, &format!("{verdict}: ")));
     sentences.iter().flat_map(|sentence| wrap(sentence)).collect()
 }
 
@@ -95,7 +95,7 @@ fn describe(problem: &Problem<'_>) -> Vec<String> {
         problem.facts().into_iter().flat_map(|(label, text)| hanging(format!("  {:8}", format!("{label}:")), &text)),
     );
     let labels = ["Output:"].into_iter().chain(std::iter::repeat(""));
-    lines.extend(labels.zip(problem.output()).map(|(label, line)| format!("  {label:8} {line}")));
+    lines.extend(labels.zip(problem.last_output()).map(|(label, line)| format!("  {label:8} {line}")));
     lines.push(format!("  Replay:  {}", problem.example().replay));
     lines
 }
@@ -149,7 +149,7 @@ fn draw(map: &Map, grid: &Grid, is_wanted: impl Fn(usize) -> bool) -> Vec<String
     }
     for (mark, faults) in uniform.iter().rev() {
         let names = Vec::from_iter(faults.iter().map(|fault| map.faults[*fault].as_str())).join(", ");
-        let label = format!("  {:LABEL_WIDTH$}", map.label_of_folded(*mark));
+        let label = format!("  {:LABEL_WIDTH$}", map.label_of_folded(*mark) + ":");
         lines.extend(fill(
             [label].into_iter().chain(names.split(' ').map(str::to_owned)),
             " ",

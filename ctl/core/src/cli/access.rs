@@ -108,7 +108,7 @@ pub enum AuthCommand {
     /// Prints "yes" and exits with 0, or prints "no" and exits with 1.
     #[command(name = "can-i", after_help = examples(&[
         "auth can-i create pods",
-        "auth can-i get deployments/scale -n kube-system",
+        "auth can-i get deployments --subresource=scale -n kube-system",
         "auth can-i delete node node-0",
         "auth can-i --list",
     ]))]
@@ -122,12 +122,12 @@ pub struct CanIArgs {
     /// Verb to check, like get, list, watch, create, update, patch, delete or deletecollection
     #[arg(required_unless_present = "list")]
     pub verb: Option<String>,
-    /// Resource (pods), subresource (deployments/scale) or non-resource URL (/metrics)
+    /// Resource (pods), object (pods/kubia) or non-resource URL (/metrics)
     #[arg(required_unless_present = "list")]
     pub resource: Option<String>,
     /// Check access to only the object with this name
     pub name: Option<String>,
-    /// Subresource to check, like log or scale; the resource is then TYPE or TYPE/NAME
+    /// Subresource to check, like log or scale
     #[arg(long, conflicts_with = "list")]
     pub subresource: Option<String>,
     /// Check all namespaces

@@ -3,7 +3,7 @@
 use std::ffi::OsString;
 
 use clap::error::{ContextKind, ErrorKind};
-use clap::{ArgMatches, Command};
+use clap::{Arg, ArgAction, ArgMatches, Command};
 
 /// The flags that no command supports.
 const UNSUPPORTED_EVERYWHERE: &str = "--allow-missing-template-keys --as-user-extra --cache-dir --chunk-size \
@@ -67,8 +67,20 @@ fn without_switch_value(error: &clap::Error, mut args: Vec<OsString>) -> Option<
     let word = format!("{flag}={value}");
     let index = args.iter().position(|arg| *arg == *word)?;
     let is_set: bool = value.to_ascii_lowercase().parse().ok()?;
-    args.splice(index..=index, is_set.then(|| flag.into()));
-    Some(args)
+    let later = args.split_off(index).into_iter().skip(1);
+    // The last value wins.
+    args.retain(|arg| *arg != *flag);
+    Some(args.into_iter().chain(is_set.then(|| flag.into())).chain(later).collect())
+}
+
+/// Turns a switch on by default, as kubectl does with `--recursive` in two commands.
+pub fn on_by_default(switch: Arg) -> Arg {
+    switch
+        .action(ArgAction::Set)
+        .num_args(0..=1)
+        .require_equals(true)
+        .default_missing_value("true")
+        .default_value("true")
 }
 
 /// Parses the value of a switch that is on in kubectl, and that Squall cannot turn off.
@@ -85,6 +97,7 @@ mod tests {
         for (flags, expected) in [
             ("--force=true --all=True", Some((true, true))),
             ("--force=false --all=true", Some((false, true))),
+            ("--force --all=false --all --force=false", Some((false, true))),
             ("-- --force=true", Some((false, false))),
             ("--force=maybe", None),
         ] {

@@ -298,6 +298,7 @@ pub enum ReadCommand {
         "wait --for=jsonpath='{.status.phase}'=Running pod/kubia",
         "wait --for=delete pod/kubia --timeout=60s",
     ]))]
+    #[command(mut_arg("recursive", kubectl_flags::on_by_default))]
     Wait(WaitArgs),
     /// Show what apply would change, and exit with 1 if there are differences
     #[command(after_help = examples(&["diff -f examples/chapter/kubia-deployment-v2.yaml"]))]

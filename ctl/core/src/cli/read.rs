@@ -189,9 +189,9 @@ pub struct WaitArgs {
     /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
-    /// Condition to wait for: condition=NAME[=VALUE], jsonpath=PATH[=VALUE], create or delete
-    #[arg(long = "for", value_name = "CONDITION")]
-    pub condition: String,
+    /// Condition to wait for: condition=NAME[=VALUE], jsonpath=PATH[=VALUE], create or delete; may be repeated
+    #[arg(long = "for", value_name = "CONDITION", required = true)]
+    pub conditions: Vec<String>,
     /// Give up after this long; 0 checks once, and a negative value waits for a week
     #[arg(long, default_value = "30s", allow_hyphen_values = true)]
     pub timeout: String,

@@ -56,7 +56,7 @@ pub struct RolloutStatusArgs {
     #[arg(short, long, default_value_t = true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
     pub watch: bool,
     /// Follow only this revision, and fail if another revision is rolled out
-    #[arg(long, default_value_t = 0)]
+    #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
     pub revision: i64,
     /// Give up after this long; 0 waits forever
     #[arg(long, value_parser = squall_api::duration::parse)]
@@ -79,7 +79,7 @@ pub struct RolloutHistoryArgs {
     /// Show the changes between two revisions (like 2..3)
     #[arg(long, value_name = "A..B", conflicts_with = "revision")]
     pub diff: Option<String>,
-    /// Output format: wide, json or yaml
+    /// Output format: wide, or json, yaml, name or jsonpath=TEMPLATE for the object of each revision
     #[arg(short, long)]
     pub output: Option<String>,
 }

@@ -3,6 +3,7 @@
 use clap::{Args, Subcommand};
 use squall_lab::help::examples;
 
+use super::kubectl_flags::on_by_default;
 use super::{ChangeArgs, FileArgs};
 
 #[derive(Debug, Subcommand)]
@@ -15,6 +16,7 @@ pub enum SetCommand {
     Image(SetArgs),
     /// Set the pod selector of services
     #[command(after_help = examples(&["set selector svc kubia app=kubia-v2"]))]
+    #[command(mut_arg("recursive", on_by_default))]
     Selector(SetArgs),
     /// Set, remove or list the environment variables of containers
     #[command(after_help = examples(&[
@@ -34,13 +36,13 @@ pub enum SetCommand {
 pub struct SetEnvArgs {
     #[command(flatten)]
     pub set: SetArgs,
-    /// Variable to set, as KEY=VALUE, or to remove, as KEY-; may be repeated
+    /// Variable to set, as KEY=VALUE, or to remove, as KEY-; - reads them from standard input; may be repeated
     #[arg(short, long, value_name = "KEY=VALUE")]
     pub env: Vec<String>,
     /// List the environment variables
     #[arg(long)]
     pub list: bool,
-    /// Name of the container; * for all
+    /// Name of the containers, in which * matches any text
     #[arg(short, long, default_value = "*")]
     pub containers: String,
     /// Import variables from a config map or secret, like configmap/NAME
@@ -49,7 +51,7 @@ pub struct SetEnvArgs {
     /// Import only these keys with --from
     #[arg(long, value_delimiter = ',')]
     pub keys: Vec<String>,
-    /// Prefix for the names of variables imported with --from
+    /// Prefix for the names of the variables that are set
     #[arg(long, default_value = "")]
     pub prefix: String,
     /// Overwrite existing values
@@ -61,7 +63,7 @@ pub struct SetEnvArgs {
 pub struct SetResourcesArgs {
     #[command(flatten)]
     pub set: SetArgs,
-    /// Name of the container; * for all
+    /// Name of the containers, in which * matches any text
     #[arg(short, long, default_value = "*")]
     pub containers: String,
     /// Resource limits, as RESOURCE=AMOUNT,...

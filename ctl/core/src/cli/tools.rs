@@ -6,6 +6,7 @@ use squall_cluster::own_name;
 
 use super::Cli;
 use super::extension::Extension;
+use super::help::is_kubectl_command;
 
 const TOOLS: [&str; 4] = ["bench", "envtest", "explore", "test"];
 
@@ -18,7 +19,9 @@ pub fn definition(extension: Option<&Extension>) -> Command {
     let add_arguments = extension.map_or(accept_anything as fn(Command) -> Command, |it| it.add_arguments);
     Cli::command().mut_subcommands(|command| {
         if !TOOLS.contains(&command.get_name()) {
-            return command;
+            // In kubectl, the last of several values of a flag wins.
+            let takes_last_value = is_kubectl_command(command.get_name());
+            return command.args_override_self(takes_last_value);
         }
         // The doc comment of the arguments would replace the description of the command.
         let about = command.get_about().cloned().unwrap_or_default();

@@ -21,7 +21,7 @@ pub enum DryRun {
 }
 
 /// Flags of every command that changes objects.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub struct ChangeArgs {
     /// Validate the change without applying it
     #[arg(long, value_enum, default_value_t = DryRun::None, num_args = 0..=1, default_missing_value = "client", require_equals = true)]
@@ -41,7 +41,7 @@ pub struct ChangeArgs {
 }
 
 /// Flags of every command that builds a new object from its arguments.
-#[derive(Debug, Default, Args)]
+#[derive(Debug, Clone, Default, Args)]
 pub struct CreationArgs {
     #[command(flatten)]
     pub change: ChangeArgs,
@@ -222,7 +222,7 @@ pub struct ScaleArgs {
     #[arg(long, allow_negative_numbers = true)]
     pub replicas: i32,
     /// Scale only if this is the current number of replicas
-    #[arg(long)]
+    #[arg(long, allow_negative_numbers = true, value_parser = clap::value_parser!(i32).range(-1..))]
     pub current_replicas: Option<i32>,
     /// Scale only if the object has this resource version
     #[arg(long)]
@@ -287,9 +287,9 @@ pub struct ExposeArgs {
     /// Number or name of the pod port to send traffic to [default: the service port]
     #[arg(long)]
     pub target_port: Option<String>,
-    /// Protocol of the port
-    #[arg(long, default_value = "TCP")]
-    pub protocol: String,
+    /// Protocol of the ports [default: that of each container port, or TCP]
+    #[arg(long)]
+    pub protocol: Option<String>,
     /// Labels of the service, as KEY=VALUE,...; defaults to the object's labels
     #[arg(short, long, default_value = "")]
     pub labels: String,
@@ -312,7 +312,7 @@ pub struct ExposeArgs {
     #[arg(long, value_name = "ADDRESS")]
     pub load_balancer_ip: Option<String>,
     /// Session affinity: None or ClientIP
-    #[arg(long, value_name = "AFFINITY")]
+    #[arg(long, value_name = "AFFINITY", value_parser = ["None", "ClientIP"], hide_possible_values = true)]
     pub session_affinity: Option<String>,
     #[command(flatten)]
     pub creation: CreationArgs,

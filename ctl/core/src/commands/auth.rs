@@ -1,15 +1,15 @@
 //! `squall auth`: shows the user's identity and permissions.
 
 use serde_json::json;
-use squall_api::access;
-use squall_client::{ResourceRef, Review};
+use squall_api::{Kind, access};
+use squall_client::Review;
 use squall_collections::Order;
+use squall_proto::squall::api::v1::Resource;
 
 use crate::cli::{AuthCommand, CanIArgs, WhoamiArgs};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::{line, print_cells};
-use crate::selection::{self, Namespaces};
+use crate::output::{line, line_error, print_cells};
 
 /// The gap between columns.
 const GAP: usize = 3;
@@ -26,14 +26,26 @@ pub async fn run(context: &Context, command: AuthCommand) -> Result<(), Failure>
 async fn can_i(context: &Context, args: CanIArgs) -> Result<(), Failure> {
     let (Some(verb), Some(resource)) = (&args.verb, &args.resource) else { return list(context).await };
     if resource.starts_with('/') {
+        if args.subresource.is_some() {
+            return Err(Failure::error("--subresource can not be used with a URL"));
+        }
         return report_review(&context.client.can_i_at(verb, resource).await?, args.quiet);
     }
-    let (type_name, after_slash) = resource.split_once('/').unwrap_or((resource, ""));
-    let (name, subresource) = args.subresource.as_deref().map_or(("", after_slash), |given| (after_slash, given));
-    let kind = context.kind(type_name).await?;
-    let namespace = selection::namespace_of(kind, context, Namespaces::of(args.all_namespaces));
-    let target = ResourceRef::object(kind, &namespace, args.name.as_deref().unwrap_or(name));
-    report_review(&context.client.can_i(verb, &target, subresource).await?, args.quiet)
+    let (type_name, name) = resource.split_once('/').unwrap_or((resource, ""));
+    let info = context.kinds().await?.resolve(type_name).map(Kind::info);
+    // A rule can name what is no kind, such as the users that someone may impersonate.
+    if info.is_none() && !["*", "users", "groups"].contains(&type_name) {
+        line_error(&format!("Warning: the server doesn't have a resource type '{type_name}'"));
+    }
+    let resource = Resource {
+        group: info.map_or("", |info| info.group).to_owned(),
+        plural: info.map_or(type_name, |info| info.plural).to_owned(),
+        namespace: if args.all_namespaces { String::new() } else { context.namespace.clone() },
+        name: args.name.unwrap_or_else(|| name.to_owned()),
+        subresource: args.subresource.unwrap_or_default(),
+        version: info.map_or("", |info| info.version).to_owned(),
+    };
+    report_review(&context.client.can_i_on(verb, resource).await?, args.quiet)
 }
 
 fn report_review(review: &Review, quiet: bool) -> Result<(), Failure> {
@@ -48,8 +60,11 @@ async fn list(context: &Context) -> Result<(), Failure> {
     let rules = context.client.my_rules(&context.namespace).await?;
     let single = access::break_down(&rules).unwrap_or(rules);
     let mut rules = access::compact(single);
-    rules.order_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
     let list = |values: &[String]| format!("[{}]", values.join(" "));
+    // kubectl sorts by the text of the lists.
+    rules.order_by_key(|it| {
+        [&it.verbs, &it.api_groups, &it.resources, &it.resource_names, &it.non_resource_urls].map(|it| list(it))
+    });
     let head = ["Resources", "Non-Resource URLs", "Resource Names", "Verbs"].map(str::to_owned).to_vec();
     let rows = rules.iter().map(|rule| {
         vec![access::resource_text(rule), list(&rule.non_resource_urls), list(&rule.resource_names), list(&rule.verbs)]

@@ -72,6 +72,15 @@ pub fn record_change(object: &mut Object, cause: Cause) {
     record_cause(object, cause);
 }
 
+/// Returns whether `result`, to which a write would change `live`, makes a new revision.
+pub fn makes_revision(live: &Object, result: &Value) -> bool {
+    has_revisions(live.kind())
+        && Object::from_json(live.kind(), result.clone()).is_ok_and(|mut result| {
+            result.set_defaults();
+            result.to_json()["spec"]["template"] != live.to_json()["spec"]["template"]
+        })
+}
+
 /// Sets the command as the change cause, if `--record` is set.
 pub fn record_cause(object: &mut Object, cause: Cause) {
     if cause == Cause::Command {

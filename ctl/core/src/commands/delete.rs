@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::write_options;
 use crate::output::{Changes, line, line_error};
-use crate::selection::{self, Query};
+use crate::selection::{self, Query, Selected, Source};
 
 /// How long `apply` and `replace` wait for a deleted object without `--timeout`.
 const DEFAULT_DELETION_TIMEOUT: Duration = Duration::from_mins(5);
@@ -42,6 +42,9 @@ impl Deletion {
 pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     let request = delete_request(&args)?;
     let changes = Changes::new(args.output.as_deref(), args.dry_run)?;
+    if changes.prints_objects() {
+        return Err(Failure::error("delete supports only the output format name"));
+    }
     if args.force {
         line_error(
             "Warning: Immediate deletion does not wait for confirmation that the running resource has been \
@@ -50,30 +53,29 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     }
     let mut failures = Vec::new();
     let mut waiting = Vec::new();
-    let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
+    let query = Query { all: args.all, ..Query::of(&args.select, &args.files) }.unambiguous()?;
     let selected = selection::select(context, query, &mut failures).await?;
-    if selected.is_empty() && failures.is_empty() {
-        line_error("No resources found");
+    if args.all && selected.iter().any(|selected| matches!(selected.source, Source::Name)) {
+        return Err(Failure::error("name cannot be provided with --all"));
     }
-    for selection::Selected { resource, file } in selected {
+    if selected.is_empty() && failures.is_empty() {
+        line("No resources found");
+    }
+    let ignores_missing = args.ignore_not_found || args.all || query.has_selector();
+    for Selected { resource, source } in selected {
         match delete(context, &resource, &request, args.dry_run).await {
             Ok(pending_uid) => {
-                if changes.names_only() {
-                    line(&format!("{}/{}", resource.kind.info().singular_group(), resource.name));
-                } else {
-                    changes
-                        .print_line(&deleted_message(&resource, if args.force { "force deleted" } else { "deleted" }));
-                }
+                report(&changes, &resource, if args.force { "force deleted" } else { "deleted" });
                 waiting.extend(pending_uid.map(|uid| (resource, uid)));
             }
-            Err(error) if error.is_not_found() && args.ignore_not_found => {}
-            Err(error) => failures.push(match file {
-                Some(file) => Failure::api_with_file(&error, "deleting", &file),
-                None => error.into(),
+            Err(error) if error.is_not_found() && ignores_missing => {}
+            Err(error) => failures.push(match source {
+                Source::File(document) => Failure::api_with_file(&error, "deleting", &document.file),
+                Source::Name | Source::Listed(_) => error.into(),
             }),
         }
     }
-    if args.wait && !args.force && args.dry_run == DryRun::None {
+    if args.wait && args.dry_run == DryRun::None {
         let limit = args.timeout.filter(|timeout| !timeout.is_zero()).unwrap_or(Duration::MAX);
         let deadline = tokio::time::Instant::now().checked_add(limit);
         for (resource, uid) in waiting {
@@ -90,7 +92,8 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-fn timed_out(resource: &ResourceRef) -> Failure {
+/// Returns kubectl's error for an object that has not changed in time.
+pub fn timed_out(resource: &ResourceRef) -> Failure {
     Failure::error(format!("timed out waiting for the condition on {}/{}", resource.kind.info().plural, resource.name))
 }
 
@@ -102,20 +105,21 @@ pub async fn delete(
     dry_run: DryRun,
 ) -> Result<Option<String>, squall_client::Error> {
     if dry_run == DryRun::Client {
-        return selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await.map(|_| None);
+        return Ok(None);
     }
     let request = DeleteRequest { options: Some(write_options(dry_run, None)), ..request.clone() };
     let reply = context.client.delete(resource, request).await?;
     if reply.deleted { Ok(None) } else { Ok(Some(reply.object()?.meta().uid.clone())) }
 }
 
-/// Formats a line like `pod "kubia" deleted from default namespace`.
-pub fn deleted_message(resource: &ResourceRef, verb: &str) -> String {
-    let namespace = match resource.namespace.as_str() {
-        "" => String::new(),
-        namespace => format!(" from {namespace} namespace"),
-    };
-    format!("{} {:?} {verb}{namespace}", resource.kind.info().singular_group(), resource.name)
+/// Prints a line like `pod "kubia" deleted from default namespace`.
+pub fn report(changes: &Changes, resource: &ResourceRef, verb: &str) {
+    let (kind, name) = (resource.kind.info().singular_group(), &resource.name);
+    match resource.namespace.as_str() {
+        _ if changes.names_only() => line(&format!("{kind}/{name}")),
+        "" => changes.print_line(&format!("{kind} {name:?} {verb}")),
+        namespace => changes.print_line(&format!("{kind} {name:?} {verb} from {namespace} namespace")),
+    }
 }
 
 /// Translates `--cascade` to the value that the API uses.
@@ -132,13 +136,14 @@ fn propagation_policy(cascade: &str) -> Result<&'static str, Failure> {
 
 fn delete_request(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
     let propagation = propagation_policy(&args.cascade)?;
-    if args.force && args.grace_period.is_some_and(|seconds| seconds > 0) {
-        return Err(Failure::error("--force and --grace-period greater than 0 cannot be specified together"));
-    }
-    if args.now && args.grace_period.is_some() {
+    let given = args.grace_period.filter(|seconds| *seconds >= 0);
+    if args.now && given.is_some() {
         return Err(Failure::error("--now and --grace-period cannot be specified together"));
     }
-    let requested = if args.now { Some(1) } else { args.grace_period.filter(|seconds| *seconds >= 0) };
+    let requested = if args.now { Some(1) } else { given };
+    if args.force && requested.is_some_and(|seconds| seconds > 0) {
+        return Err(Failure::error("--force and --grace-period greater than 0 cannot be specified together"));
+    }
     // As in kubectl, a pod gets at least one second to terminate unless `--force` is set.
     let grace = if args.force { Some(0) } else { requested.map(|seconds| seconds.max(1)) };
     Ok(DeleteRequest {

@@ -33,11 +33,7 @@ pub async fn run(context: &Context, args: DescribeArgs) -> Result<(), Failure> {
             objects.extend(find(context, target, &args, &mut failures).await?);
         }
     } else {
-        let selector = args.select.selector.as_deref();
-        let resource = &args.select.resource;
-        let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
-        let selected = selection::select(context, query, &mut failures).await?;
-        objects = selection::fetch_selected(context, selected, &mut failures).await?;
+        objects = selection::live(context, Query::of(&args.select, &args.files), &mut failures).await?;
     }
     objects.iter_mut().filter(|object| object.kind() == Kind::Secret).for_each(mask_annotations);
     for (index, object) in objects.iter().enumerate() {
@@ -70,17 +66,18 @@ async fn find(
     args: &DescribeArgs,
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Object>, Failure> {
+    let query = Query::of(&args.select, &args.files);
     if target.names.is_empty() {
-        return selection::fetch(context, target, &args.select, failures).await;
+        return selection::fetch(context, target, query, failures).await;
     }
     let mut objects = Vec::new();
     for name in &target.names {
         let single = Target { kind: target.kind, names: vec![name.clone()] };
         let mut missing = Vec::new();
-        objects.extend(selection::fetch(context, &single, &args.select, &mut missing).await?);
+        objects.extend(selection::fetch(context, &single, query, &mut missing).await?);
         if missing.iter().all(Failure::is_not_found) && !missing.is_empty() {
             let all = Target { kind: target.kind, names: Vec::new() };
-            let mut matching = selection::fetch(context, &all, &args.select, failures).await?;
+            let mut matching = selection::fetch(context, &all, query, failures).await?;
             matching.retain(|object| object.meta().name.starts_with(name.as_str()));
             if !matching.is_empty() {
                 missing.clear();

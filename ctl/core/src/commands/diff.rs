@@ -24,19 +24,21 @@ pub async fn run(context: &Context, args: DiffArgs) -> Result<(), Failure> {
         manifests::read(context, &args.filename, Depth::of(args.recursive), args.selector.as_deref(), &mut failures)
             .await
             .map_err(|f| f.with_code(EXIT_ERROR))?;
-    let mut differs = false;
+    let mut differences = Vec::new();
     for mut document in documents {
-        normalize(&mut document);
+        if !args.server_side {
+            normalize(&mut document);
+        }
         match difference(context, &args, &document).await {
-            Ok(difference) => {
-                differs |= !difference.is_empty();
-                text(&difference);
-            }
+            Ok(difference) => differences.push(difference),
             Err(error) => failures.push(Failure::from(error)),
         }
     }
     Failure::all(failures).map_err(|failure| failure.with_code(EXIT_ERROR))?;
-    if differs { Err(Failure::silent()) } else { Ok(()) }
+    // Each starts with the name of its object, by which kubectl sorts.
+    differences.sort();
+    text(&differences.concat());
+    if differences.iter().all(String::is_empty) { Ok(()) } else { Err(Failure::silent()) }
 }
 
 async fn difference(context: &Context, args: &DiffArgs, document: &Document) -> Result<String, squall_client::Error> {
@@ -58,7 +60,12 @@ async fn difference(context: &Context, args: &DiffArgs, document: &Document) -> 
             let bytes = patch.to_string().into_bytes();
             context.client.patch_as(&document.object(), patch_type(document.kind), bytes, options).await?
         }
-        None => context.client.create(&document.collection(), document.manifest(), options).await?,
+        None => {
+            context
+                .client
+                .create(&document.collection(), manifests::for_creation(document.json.clone()), options)
+                .await?
+        }
     };
     let json = |object: &Object| json_of(object, ManagedFields::of(args.show_managed_fields));
     let versions = [live.as_ref().map(json).unwrap_or_default(), json(&reply.object()?)];

@@ -47,16 +47,8 @@ fn original(object: &Object) -> Original {
 
 async fn objects(context: &Context, args: &EditArgs) -> Result<Vec<Object>, Failure> {
     let mut failures = Vec::new();
-    let mut objects = Vec::new();
-    if args.files.filename.is_empty() {
-        for target in selection::parse(context, &args.select.resource).await? {
-            objects.extend(selection::fetch(context, &target, &args.select, &mut failures).await?);
-        }
-    } else {
-        let query = selection::Query { files: Some(&args.files), ..selection::Query::default() };
-        let selected = selection::select(context, query, &mut failures).await?;
-        objects = selection::fetch_selected(context, selected, &mut failures).await?;
-    }
+    let query = selection::Query { all: true, ..selection::Query::of(&args.select, &args.files) };
+    let objects = selection::live(context, query, &mut failures).await?;
     Failure::all(failures)?;
     if objects.is_empty() { Err(Failure::plain("edit cancelled, no objects found")) } else { Ok(objects) }
 }

@@ -18,7 +18,14 @@ use crate::sorting;
 /// Shows objects, once or as they change.
 pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
     let format = Format::parse(args.output.as_deref())?;
+    if args.show_labels && !format.is_table() {
+        return Err(Failure::error("--show-labels can only be used with a table"));
+    }
+    if args.output_watch_events && !args.watch && !args.watch_only {
+        return Err(Failure::error("--output-watch-events option can only be used with --watch or --watch-only"));
+    }
     let mut failures = Vec::new();
+    let query = Query::of(&args.select, &args.files);
     let from_files = !args.files.filename.is_empty();
     let targets = if from_files { Vec::new() } else { selection::parse(context, &args.select.resource).await? };
     let context = match context.is_external && format.is_table() && !from_files {
@@ -30,7 +37,7 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         show_labels: args.show_labels,
         no_headers: args.no_headers,
         all_namespaces: args.select.all_namespaces,
-        with_kind: targets.len() > 1 || args.show_kind,
+        with_kind: args.show_kind,
         label_columns: args.label_columns.clone(),
         ..TableOptions::default()
     };
@@ -40,53 +47,45 @@ pub async fn run(context: &Context, args: GetArgs) -> Result<(), Failure> {
         }
         return watch(context, &args, &targets, &format, table_options).await;
     }
+    // Each list is a group, and so is each object that has a name or a file.
     let mut groups: Vec<(Kind, Vec<Object>)> = Vec::new();
+    let by_itself = |object: Object| (object.kind(), vec![object]);
     for target in &targets {
-        let objects = selection::fetch(context, target, &args.select, &mut failures).await?;
-        groups.push((target.kind, objects));
+        let objects = selection::fetch(context, target, query, &mut failures).await?;
+        match target.names.is_empty() {
+            true => groups.push((target.kind, objects)),
+            false => groups.extend(objects.into_iter().map(by_itself)),
+        }
     }
     if from_files {
-        let selector = args.select.selector.as_deref();
-        let resource = &args.select.resource;
-        let query = Query { resource, files: Some(&args.files), selector, ..Query::default() };
-        let selected = selection::select(context, query, &mut failures).await?;
-        let objects = selection::fetch_selected(context, selected, &mut failures).await?;
-        groups.extend(objects.into_iter().map(|object| (object.kind(), vec![object])));
-        table_options.with_kind |= groups.iter().any(|(kind, _)| Some(kind) != groups.first().map(|(first, _)| first));
+        groups.extend(selection::live(context, query, &mut failures).await?.into_iter().map(by_itself));
     }
-    if args.ignore_not_found {
-        failures.retain(|failure| !failure.is_not_found());
+    failures.retain(|failure| !(args.ignore_not_found && failure.is_not_found()));
+    let is_empty = groups.iter().all(|(_, objects)| objects.is_empty());
+    if format.is_table() {
+        if is_empty && failures.is_empty() && !args.ignore_not_found {
+            line_error(&selection::nothing_found(context, &targets, Namespaces::of(args.select.all_namespaces)));
+        }
+        table_options.with_kind |= groups.iter().any(|(kind, _)| *kind != groups[0].0);
+        print_tables(context, &args, &table_options, groups)?;
+    } else if (failures.is_empty() || !query.is_single()) && !(is_empty && args.ignore_not_found) {
+        let mut objects: Vec<Object> = groups.into_iter().flat_map(|(_, objects)| objects).collect();
+        let single = query.is_single() && objects.len() == 1;
+        sorting::sort(&mut objects, args.sort_by.as_deref().filter(|_| !single))?;
+        failures.extend(print_objects(&objects, PrintOptions { single, ..print_options(&args) }, &format).err());
     }
-    show(context, &args, &targets, &format, &table_options, groups)?;
     Failure::all(failures)
 }
 
-fn show(
+fn print_tables(
     context: &Context,
     args: &GetArgs,
-    targets: &[Target],
-    format: &Format,
-    table_options: &TableOptions,
-    groups: Vec<(Kind, Vec<Object>)>,
+    options: &TableOptions,
+    mut groups: Vec<(Kind, Vec<Object>)>,
 ) -> Result<(), Failure> {
-    let by_name = targets.is_empty() || targets.iter().any(|target| !target.names.is_empty());
-    if !format.is_table() {
-        let mut objects: Vec<Object> = groups.into_iter().flat_map(|(_, objects)| objects).collect();
-        if objects.is_empty() && by_name {
-            return Ok(());
-        }
-        sorting::sort(&mut objects, args.sort_by.as_deref())?;
-        return print_objects(
-            &objects,
-            PrintOptions { single: by_name && objects.len() == 1, ..print_options(args) },
-            format,
-        );
-    }
-    let mut groups: Vec<(Kind, Vec<Object>)> = groups.into_iter().filter(|(_, objects)| !objects.is_empty()).collect();
-    if groups.is_empty() && !by_name && !args.ignore_not_found {
-        line_error(&selection::nothing_found(context, targets, Namespaces::of(args.select.all_namespaces)));
-    }
-    // Objects given as TYPE/NAME are fetched separately. Merge adjacent groups of the same kind into one table.
+    groups.iter_mut().try_for_each(|(_, objects)| sorting::sort(objects, args.sort_by.as_deref()))?;
+    groups.retain(|(_, objects)| !objects.is_empty());
+    // Adjacent groups of the same kind share a table.
     groups.dedup_by(|next, previous| {
         let same = next.0 == previous.0;
         if same {
@@ -94,12 +93,11 @@ fn show(
         }
         same
     });
-    for (index, (kind, objects)) in groups.iter_mut().enumerate() {
-        if index > 0 {
+    for (index, (kind, objects)) in groups.iter().enumerate() {
+        if index > 0 && !args.no_headers {
             line("");
         }
-        sorting::sort(objects, args.sort_by.as_deref())?;
-        print_table(*kind, objects, table_options, context.now());
+        print_table(*kind, objects, options, context.now());
     }
     Ok(())
 }

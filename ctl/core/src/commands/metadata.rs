@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use squall_api::Object;
+use squall_api::{Object, names};
 
 use super::change_cause::{CHANGE_CAUSE, Cause, record_cause, warn_record_deprecated};
-use crate::cli::MetadataArgs;
+use crate::cli::{DryRun, MetadataArgs};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{OnExisting, modify};
-use crate::output::{Changes, line, named};
+use crate::output::{Changes, line};
 use crate::selection::{self, Query};
 
 /// The kind of metadata to set on objects.
@@ -58,6 +58,9 @@ pub async fn run(context: &Context, field: MetadataField, args: MetadataArgs) ->
             "one or more resources must be specified as <resource> <name> or <resource>/<name>",
         ));
     }
+    if args.list && field == MetadataField::Label && args.change.output.is_some() {
+        return Err(Failure::error("--list and --output may not be specified together"));
+    }
     let mut failures = Vec::new();
     let query = Query {
         resource,
@@ -66,52 +69,62 @@ pub async fn run(context: &Context, field: MetadataField, args: MetadataArgs) ->
         field_selector: args.field_selector.as_deref(),
         all: args.all,
         all_namespaces: args.all_namespaces,
-    };
-    for selected in selection::select(context, query, &mut failures).await? {
-        let resource = &selected.resource;
-        let mut missing = Vec::new();
-        let changed = modify(context, resource, changes.dry_run, args.change.field_manager.as_deref(), |object| {
-            if let Some(version) = args.resource_version.clone() {
-                object.meta_mut().resource_version = version;
-            }
-            let before = object.clone();
-            change(field.map_mut(object), &updates, OnExisting::of(args.overwrite), field, &mut missing)?;
-            if *object != before {
-                record_cause(object, Cause::of(args.change.record));
-            }
-            Ok(())
-        })
-        .await;
-        missing.iter().for_each(|key| line(&format!("{} {key:?} not found.", field.noun())));
-        match changed {
-            Ok(Some(object)) => changes.report(&object, outcome(field, &updates, missing.len()))?,
-            Ok(None) => {
-                let object =
-                    selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
-                if args.list {
-                    list(field, object);
-                } else {
-                    changes.report(&object, if field == MetadataField::Label { "not labeled" } else { "annotated" })?;
-                }
-            }
-            Err(failure) => failures.push(failure),
-        }
+    }
+    .unambiguous()?;
+    let is_single = query.is_single();
+    if args.resource_version.is_some() && !is_single {
+        return Err(Failure::error("--resource-version may only be used with a single resource"));
+    }
+    for mut object in selection::live(context, query, &mut failures).await? {
+        let result = match args.list {
+            true => change(field.map_mut(&mut object), &updates, OnExisting::of(args.overwrite), field)
+                .map(|_| list(field, object, is_single)),
+            false => update(context, &args, &changes, field, &updates, object).await,
+        };
+        failures.extend(result.err());
     }
     Failure::all(failures)
 }
 
-fn outcome(field: MetadataField, updates: &Updates, missing: usize) -> &'static str {
-    match field {
-        MetadataField::Annotation => "annotated",
-        MetadataField::Label if updates.set.is_empty() && missing < updates.remove.len() => "unlabeled",
-        MetadataField::Label => "labeled",
+async fn update(
+    context: &Context,
+    args: &MetadataArgs,
+    changes: &Changes,
+    field: MetadataField,
+    updates: &Updates,
+    mut live: Object,
+) -> Result<(), Failure> {
+    let is_label = field == MetadataField::Label;
+    if is_label && changes.dry_run != DryRun::Client {
+        let missing = updates.remove.iter().filter(|key| !live.meta().labels.contains_key(*key));
+        missing.for_each(|key| line(&format!("label {key:?} not found.")));
     }
+    let mut outcome = "";
+    let stored = modify(context, live.clone(), changes.dry_run, args.change.field_manager.as_deref(), |object| {
+        let before = field.map_mut(object).clone();
+        outcome = change(field.map_mut(object), updates, OnExisting::of(args.overwrite), field)?;
+        let has_changed = *field.map_mut(object) != before;
+        if has_changed {
+            record_cause(object, Cause::of(args.change.record));
+        }
+        if let Some(version) = args.resource_version.clone().filter(|_| has_changed || !is_label) {
+            object.meta_mut().resource_version = version;
+        }
+        live.clone_from(object);
+        Ok(())
+    });
+    // As in kubectl, `label` prints the object that it has sent.
+    let stored = stored.await?.filter(|_| !is_label);
+    changes.report(&stored.unwrap_or(live), outcome)
 }
 
-fn list(field: MetadataField, mut object: Object) {
-    let name = named(&object);
-    line(&format!("Listing {}s for {name}:", field.noun()));
-    field.map_mut(&mut object).iter().for_each(|(key, value)| line(&format!("{key}={value}")));
+fn list(field: MetadataField, mut object: Object, is_single: bool) {
+    if !is_single {
+        let info = object.kind().info();
+        line(&format!("Listing {}s for {}.{}/{}:", field.noun(), info.kind, info.group, object.meta().name));
+    }
+    let indent = if is_single { "" } else { " " };
+    field.map_mut(&mut object).iter().for_each(|(key, value)| line(&format!("{indent}{key}={value}")));
 }
 
 fn parse_updates(args: &[String], field: MetadataField) -> Result<Updates, Failure> {
@@ -119,6 +132,9 @@ fn parse_updates(args: &[String], field: MetadataField) -> Result<Updates, Failu
     for arg in args {
         match (arg.split_once('='), arg.strip_suffix('-')) {
             (Some((key, value)), _) if !key.is_empty() => {
+                if let Some(problem) = names::label_value(value).first().filter(|_| field == MetadataField::Label) {
+                    return Err(Failure::error(format!("invalid label value: {arg:?}: {problem}")));
+                }
                 updates.set.insert(key.to_owned(), value.to_owned());
             }
             (None, Some(key)) if !key.is_empty() => updates.remove.push(key.to_owned()),
@@ -139,14 +155,13 @@ fn parse_updates(args: &[String], field: MetadataField) -> Result<Updates, Failu
     }
 }
 
+/// Changes the entries, and returns the word for what has happened.
 fn change(
     entries: &mut BTreeMap<String, String>,
     updates: &Updates,
     existing: OnExisting,
     field: MetadataField,
-    missing: &mut Vec<String>,
-) -> Result<(), Failure> {
-    missing.clear();
+) -> Result<&'static str, Failure> {
     let other = |(key, value): (&String, &String)| {
         // As in kubectl, the change cause can always be overwritten.
         let replaceable = field == MetadataField::Annotation && key == CHANGE_CAUSE;
@@ -164,16 +179,17 @@ fn change(
             }
         }));
     }
-    for key in &updates.remove {
-        if entries.remove(key).is_none() {
-            missing.push(key.clone());
-        }
-    }
+    let adds = updates.set.iter().any(|(key, value)| entries.get(key) != Some(value));
+    let removes = updates.remove.iter().any(|key| entries.contains_key(key));
+    entries.retain(|key, _| !updates.remove.contains(key));
     entries.extend(updates.set.clone());
-    if field == MetadataField::Annotation {
-        missing.clear();
-    }
-    Ok(())
+    Ok(match (field, adds, removes) {
+        (MetadataField::Annotation, ..) => "annotated",
+        (MetadataField::Label, true, true) => "modified",
+        (MetadataField::Label, true, false) => "labeled",
+        (MetadataField::Label, false, true) => "unlabeled",
+        (MetadataField::Label, false, false) => "not labeled",
+    })
 }
 
 #[cfg(test)]
@@ -196,21 +212,15 @@ mod tests {
     #[test]
     fn existing_value_is_replaced_only_with_overwrite() {
         let mut entries = BTreeMap::from([("a".to_owned(), "1".to_owned())]);
-        let same = parse_updates(&args("a=1"), MetadataField::Label).unwrap();
-        let other = parse_updates(&args("a=2"), MetadataField::Label).unwrap();
-        let mut missing = Vec::new();
-        assert!(change(&mut entries, &same, OnExisting::Fail, MetadataField::Label, &mut missing).is_ok());
-        assert!(change(&mut entries, &other, OnExisting::Fail, MetadataField::Label, &mut missing).is_err());
-        assert!(change(&mut entries, &other, OnExisting::Overwrite, MetadataField::Label, &mut missing).is_ok());
-        assert_eq!(entries["a"], "2");
-        change(
-            &mut entries,
-            &parse_updates(&args("a- b-"), MetadataField::Label).unwrap(),
-            OnExisting::Fail,
-            MetadataField::Label,
-            &mut missing,
-        )
-        .unwrap();
-        assert_eq!((entries.len(), missing), (0, vec!["b".to_owned()]));
+        let mut label = |text, existing| {
+            let updates = parse_updates(&args(text), MetadataField::Label).unwrap();
+            change(&mut entries, &updates, existing, MetadataField::Label).ok()
+        };
+        assert_eq!(label("a=1", OnExisting::Fail), Some("not labeled"));
+        assert_eq!(label("a=2", OnExisting::Fail), None);
+        assert_eq!(label("a=2", OnExisting::Overwrite), Some("labeled"));
+        assert_eq!(label("a- b=3", OnExisting::Fail), Some("modified"));
+        assert_eq!(label("b- c-", OnExisting::Fail), Some("unlabeled"));
+        assert!(entries.is_empty());
     }
 }

@@ -50,10 +50,11 @@ use squall_lab::runner::Backend;
 use squall_platform::is_simulated;
 
 use crate::cli::{
-    self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, Scope, ToolArgs, not_in_this_build,
+    self, ChangeCommand, ChaosCommand, Cli, Command, Global, ReadCommand, RolloutCommand, Scope, ToolArgs,
+    not_in_this_build,
 };
 use crate::cluster_selection::{local_cluster, select};
-use crate::context::Context;
+use crate::context::{Context, FIELD_MANAGER};
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::output::{line_error, text};
 
@@ -161,7 +162,9 @@ async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> 
     if let ChangeCommand::RollingUpdate(args) = &command {
         rolling_update::check(args)?;
     }
-    let context = &Context::find(global).await?;
+    let mut context = Context::find(global).await?;
+    context.client = context.client.with_field_manager(field_manager(&command));
+    let context = &context;
     match command {
         ChangeCommand::Create(args) => create::run(context, args).await,
         ChangeCommand::Apply(args) => apply::run(context, args).await,
@@ -182,6 +185,34 @@ async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> 
         ChangeCommand::Uncordon(args) => node::cordon(context, args, node::Scheduling::Allowed).await,
         ChangeCommand::Drain(args) => node::drain(context, args).await,
         ChangeCommand::Taint(args) => node::taint(context, args).await,
+    }
+}
+
+/// Returns the field manager that kubectl has in a command. With the same one, a user can alternate between the clients.
+const fn field_manager(command: &ChangeCommand) -> &'static str {
+    match command {
+        ChangeCommand::Create(_) => "kubectl-create",
+        ChangeCommand::Replace(_) => "kubectl-replace",
+        ChangeCommand::Edit(_) => "kubectl-edit",
+        ChangeCommand::Set(_) => "kubectl-set",
+        ChangeCommand::Run(_) => "kubectl-run",
+        ChangeCommand::Expose(_) => "kubectl-expose",
+        ChangeCommand::Autoscale(_) => "kubectl-autoscale",
+        ChangeCommand::Patch(_) => "kubectl-patch",
+        ChangeCommand::Label(_) => "kubectl-label",
+        ChangeCommand::Annotate(_) => "kubectl-annotate",
+        ChangeCommand::Taint(_) => "kubectl-taint",
+        ChangeCommand::Rollout(RolloutCommand::Pause(_) | RolloutCommand::Resume(_) | RolloutCommand::Restart(_)) => {
+            "kubectl-rollout"
+        }
+        ChangeCommand::Apply(_)
+        | ChangeCommand::Delete(_)
+        | ChangeCommand::Scale(_)
+        | ChangeCommand::Rollout(_)
+        | ChangeCommand::RollingUpdate(_)
+        | ChangeCommand::Cordon(_)
+        | ChangeCommand::Uncordon(_)
+        | ChangeCommand::Drain(_) => FIELD_MANAGER,
     }
 }
 

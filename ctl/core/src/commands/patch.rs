@@ -1,17 +1,20 @@
 //! `squall patch`.
 
 use serde_json::{Value, json};
-use squall_api::{Object, manifest, patch};
-use squall_client::{ResourceRef, WriteOptions, files};
+use squall_api::autoscaling::v1::Scale;
+use squall_api::{manifest, patch};
+use squall_client::files;
 use squall_platform::process;
 
-use super::change_cause::{CHANGE, CHANGE_CAUSE, Cause, command_line, describe_change, warn_record_deprecated};
+use super::change_cause::{
+    CHANGE, CHANGE_CAUSE, Cause, command_line, describe_change, makes_revision, warn_record_deprecated,
+};
 use crate::cli::{DryRun, PatchArgs, PatchType, Subresource};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::{has_revisions, write_options};
+use crate::modify::{patch_locally, write_options};
 use crate::output::{Changes, warnings};
-use crate::selection::{self, Query};
+use crate::selection::{self, Query, Selected};
 
 /// Applies a patch to each object.
 pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
@@ -30,7 +33,7 @@ pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
     let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
     for selected in selection::select_required(context, query, "patch", &mut failures).await? {
-        if let Err(failure) = patch_one(context, &args, &changes, &selected.resource, &patch).await {
+        if let Err(failure) = patch_one(context, &args, &changes, &selected, patch.clone()).await {
             failures.push(failure);
         }
     }
@@ -41,60 +44,71 @@ async fn patch_one(
     context: &Context,
     args: &PatchArgs,
     changes: &Changes,
-    object: &ResourceRef,
-    patch: &Value,
+    selected: &Selected,
+    mut patch: Value,
 ) -> Result<(), Failure> {
     let content_type = match args.patch_type {
         PatchType::Strategic => patch::STRATEGIC,
         PatchType::Merge => patch::MERGE,
         PatchType::Json => patch::JSON,
     };
-    let before = selection::get(&context.client, object.kind, &object.namespace, &object.name).await?;
-    let options = write_options(changes.dry_run, args.change.field_manager.as_deref());
-    let resource = match args.subresource {
-        Some(Subresource::Status) => object.clone().subresource("status"),
-        Some(Subresource::Scale) => object.clone().subresource("scale"),
-        Some(Subresource::EphemeralContainers) => object.clone().subresource("ephemeralcontainers"),
-        Some(Subresource::Resize) => object.clone().subresource("resize"),
-        None => object.clone(),
+    let resource = selected.resource.clone().subresource(match args.subresource {
+        Some(Subresource::Status) => "status",
+        Some(Subresource::Scale) => "scale",
+        Some(Subresource::EphemeralContainers) => "ephemeralcontainers",
+        Some(Subresource::Resize) => "resize",
+        None => "",
+    });
+    let is_scale = matches!(args.subresource, Some(Subresource::Scale));
+    let (before, live) = match selected.manifest() {
+        Some(manifest) if changes.dry_run == DryRun::Client => (manifest.clone(), None),
+        _ if is_scale => (scale_json(&context.client.scale(&resource).await?), None),
+        manifest => {
+            let live = selected.live(context).await?;
+            (manifest.cloned().unwrap_or_else(|| live.to_json()), Some(live))
+        }
     };
-    // As in kubectl, the server computes the result even for a client dry run.
-    let dry = WriteOptions { dry_run: changes.dry_run != DryRun::None, ..options.clone() };
-    let reply = context.client.patch_as(&resource, content_type, patch.to_string().into_bytes(), dry).await?;
-    warnings(&reply.warnings);
-    if matches!(args.subresource, Some(Subresource::Scale)) {
-        changes.print_line(&format!("scale.autoscaling/{} patched", object.name));
-        return Ok(());
+    let outcome = |after: &Value| if *after == before { "patched (no change)" } else { "patched" };
+    if changes.dry_run == DryRun::Client {
+        let after = patch_locally(resource.kind, before.clone(), content_type, &patch)?;
+        return changes.report_json(after.clone(), outcome(&after));
     }
-    let after = reply.object()?;
-    let same = after.meta().resource_version == before.meta().resource_version && changes.dry_run == DryRun::None;
-    if changes.dry_run == DryRun::None
-        && let Some(annotations) = annotation_patch(&before, &after, Cause::of(args.change.record))
+    // A patch that fails here gets its error from the server.
+    if let Some(live) = live.filter(|_| args.subresource.is_none())
+        && let Ok(result) = patch_locally(resource.kind, live.to_json(), content_type, &patch)
+        && makes_revision(&live, &result)
     {
-        context.client.patch(object, &annotations, options).await?;
+        add_change(&mut patch, &result);
     }
-    changes.report(&after, if same { "patched (no change)" } else { "patched" })
+    let options = write_options(changes.dry_run, args.change.field_manager.as_deref());
+    let reply = context.client.patch_as(&resource, content_type, patch.to_string().into(), options.clone()).await?;
+    warnings(&reply.warnings);
+    let after = if is_scale { scale_json(&reply.scale()?) } else { reply.object()?.to_json() };
+    if args.change.record {
+        let cause = json!({"metadata": {"annotations": {CHANGE_CAUSE: command_line()}}});
+        context.client.patch(&selected.resource, &cause, options).await?;
+    }
+    changes.report_json(after.clone(), outcome(&after))
 }
 
-/// Returns a patch that records a change to the pod template, if there was one.
-pub fn template_change_patch(before: &Object, after: &Object) -> Option<Value> {
-    annotation_patch(before, after, Cause::Unchanged)
+fn scale_json(scale: &Scale) -> Value {
+    let mut json = json!(scale);
+    json["apiVersion"] = "autoscaling/v1".into();
+    json["kind"] = "Scale".into();
+    json
 }
 
-/// Returns a follow-up patch that records the user's patch in annotations. The annotations need a separate request,
-/// because only the server's response shows whether the pod template changed.
-fn annotation_patch(before: &Object, after: &Object, cause: Cause) -> Option<Value> {
-    let template = |object: &Object| match object {
-        Object::Deployment(deployment) => serde_json::to_value(&deployment.spec.template).ok(),
-        Object::Kept(object) => object.at("spec.template").cloned(),
-        _ => None,
-    };
-    let mut annotations = serde_json::Map::new();
-    if has_revisions(after.kind()) && template(before) != template(after) {
+/// Extends a patch, which would give `result`, so that it also records the change.
+fn add_change(patch: &mut Value, result: &Value) {
+    if let Value::Array(operations) = patch {
+        let (path, value) = match result["metadata"]["annotations"].is_object() {
+            true => (format!("/metadata/annotations/{}", CHANGE.replace('/', "~1")), json!(describe_change())),
+            false => ("/metadata/annotations".to_owned(), json!({CHANGE: describe_change()})),
+        };
+        operations.push(json!({"op": "add", "path": path, "value": value}));
+    } else if patch.pointer("/metadata/annotations") != Some(&Value::Null)
+        && let Some(annotations) = manifest::annotations_mut(patch)
+    {
         annotations.insert(CHANGE.to_owned(), describe_change().into());
     }
-    if cause == Cause::Command {
-        annotations.insert(CHANGE_CAUSE.to_owned(), command_line().into());
-    }
-    (!annotations.is_empty()).then(|| json!({"metadata": {"annotations": annotations}}))
 }

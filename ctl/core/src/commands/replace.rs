@@ -3,12 +3,11 @@
 use squall_api::{Object, manifest};
 use squall_client::Error;
 
-use super::apply::{LAST_APPLIED, set_last_applied};
+use super::apply::{has_last_applied, set_last_applied};
 use super::change_cause::{
-    CHANGE, CHANGE_CAUSE, Cause, command_line, record_change_in_manifest, warn_record_deprecated,
+    CHANGE, CHANGE_CAUSE, Cause, command_line, makes_revision, record_change_in_manifest, warn_record_deprecated,
 };
 use super::delete::{self, Deletion};
-use super::patch::template_change_patch;
 use crate::cli::{DryRun, ReplaceArgs};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -21,23 +20,27 @@ use crate::selection;
 /// Replaces each object; continues after a failure.
 pub async fn run(context: &Context, args: ReplaceArgs) -> Result<(), Failure> {
     warn_record_deprecated(Cause::of(args.change.record));
-    if args.deletion.grace_period.is_some() && !args.force {
+    if args.deletion.grace_period.is_some_and(|seconds| seconds >= 0) && !args.force {
         return Err(Failure::error("--grace-period must have --force specified"));
     }
     if args.deletion.timeout.is_some_and(|limit| !limit.is_zero()) && !args.force {
         return Err(Failure::error("--timeout must have --force specified"));
     }
-    let deletion = Deletion::of(&args.deletion)?;
+    if args.force && args.change.dry_run != DryRun::None {
+        return Err(Failure::error("--dry-run can not be used when --force is set"));
+    }
+    let mut deletion = Deletion::of(&args.deletion)?;
+    // As in kubectl, a pod gets at least one second to terminate.
+    deletion.request.grace_period_seconds = deletion.request.grace_period_seconds.map(|seconds| seconds.max(1));
     let changes = Changes::of(&args.change)?;
     let validation = manifests::validation(&args.manifests.validate)?;
     let mut failures = Vec::new();
     let documents = manifests::read_required(context, &args.manifests, None, "replace", &mut failures).await?;
     let mut options = write_options(changes.dry_run, args.change.field_manager.as_deref());
     validation.clone_into(&mut options.field_validation);
-    let is_recreation = args.force && changes.dry_run == DryRun::None;
     let mut formers = Vec::new();
     for document in &documents {
-        formers.push(if is_recreation { checked_former(context, document, &documents, &options).await? } else { None });
+        formers.push(if args.force { checked_former(context, document, &documents, &options).await? } else { None });
     }
     // From here on, a failure must not keep the other objects from being created again.
     let mut pending = Vec::new();
@@ -51,10 +54,18 @@ pub async fn run(context: &Context, args: ReplaceArgs) -> Result<(), Failure> {
         pending.push((document, former));
     }
     for (mut document, former) in pending {
-        if args.save_config {
+        if args.save_config || has_last_applied(&document) {
             set_last_applied(&mut document);
         }
-        let replaced = put(context, &mut document, &args, &changes, options.clone()).await;
+        if changes.dry_run == DryRun::Client {
+            failures.extend(changes.report_json(document.json, "replaced").err());
+            continue;
+        }
+        let cause = Cause::of(args.change.record);
+        let replaced = match args.force {
+            true => create(context, &mut document, cause, options.clone()).await,
+            false => put(context, &mut document, cause, options.clone()).await,
+        };
         match (replaced.map_err(|error| Failure::api_with_file(&error, "replacing", &document.file)), former) {
             (Ok(object), _) => failures.extend(changes.report(&object, "replaced").err()),
             (Err(failure), None) => failures.push(failure),
@@ -84,7 +95,7 @@ async fn checked_former(
 async fn remove(context: &Context, document: &Document, deletion: &Deletion, changes: &Changes) -> Result<(), Failure> {
     match delete::delete(context, &document.object(), &deletion.request, DryRun::None).await {
         Ok(pending_uid) => {
-            changes.print_line(&delete::deleted_message(&document.object(), "deleted"));
+            delete::report(changes, &document.object(), "deleted");
             let Some(uid) = pending_uid else { return Ok(()) };
             let hint = "the object is still being deleted; run the command again to create it".to_owned();
             deletion.wait(context, &document.object(), &uid).await.map_err(|failure| failure.with_hint(hint))
@@ -97,54 +108,39 @@ async fn remove(context: &Context, document: &Document, deletion: &Deletion, cha
 async fn put(
     context: &Context,
     document: &mut Document,
-    args: &ReplaceArgs,
-    changes: &Changes,
+    cause: Cause,
     options: squall_client::WriteOptions,
 ) -> Result<Object, Error> {
-    let live = match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
-        Ok(live) => Some(live),
-        Err(error) if error.is_not_found() && args.force => None,
-        Err(error) => return Err(error),
-    };
-    let Some(live) = live else { return create(context, document, args, changes, options).await };
-    // Keep the last-applied annotation current for objects that are managed with apply.
-    if live.meta().annotations.contains_key(LAST_APPLIED) {
-        set_last_applied(document);
+    let live = selection::get(&context.client, document.kind, &document.namespace, document.name()).await?;
+    if makes_revision(&live, &document.json) {
+        record_change_in_manifest(document.kind, &mut document.json, cause);
+    } else {
+        preserve_change_annotation(document, &live, cause);
     }
-    preserve_change_annotation(document, &live, Cause::of(args.change.record));
-    if changes.dry_run == DryRun::Client {
-        return manifests::decode_locally(document.kind, document.json.clone());
+    // The server takes no update of a custom resource without a version.
+    if document.kind.is_custom() && manifest::meta(&document.json, "resourceVersion").is_empty() {
+        document.json["metadata"]["resourceVersion"] = live.meta().resource_version.as_str().into();
     }
-    let reply = context.client.update(&document.object(), document.manifest(), options.clone()).await?;
+    let reply = context.client.update(&document.object(), document.manifest(), options).await?;
     warnings(&reply.warnings);
-    let after = reply.object()?;
-    if changes.dry_run == DryRun::None
-        && let Some(annotations) = template_change_patch(&live, &after)
-    {
-        return context.client.patch(&document.object(), &annotations, options).await?.object();
-    }
-    Ok(after)
+    reply.object()
 }
 
 async fn create(
     context: &Context,
     document: &mut Document,
-    args: &ReplaceArgs,
-    changes: &Changes,
+    cause: Cause,
     options: squall_client::WriteOptions,
 ) -> Result<Object, Error> {
-    if changes.dry_run == DryRun::Client {
-        return manifests::decode_locally(document.kind, document.json.clone());
-    }
-    record_change_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
+    record_change_in_manifest(document.kind, &mut document.json, cause);
     let reply =
         context.client.create(&document.collection(), manifests::for_creation(document.json.clone()), options).await?;
     warnings(&reply.warnings);
     reply.object()
 }
 
-/// Copies the live object's [`CHANGE`] annotation into the manifest, so that the replace does not drop it. If the pod
-/// template changes, the caller updates the annotation afterwards. With `--record`, also sets the change cause.
+/// Copies the live object's [`CHANGE`] annotation into the manifest, so that the replace does not drop it. With
+/// `--record`, also sets the change cause.
 fn preserve_change_annotation(document: &mut Document, live: &Object, cause: Cause) {
     let change = live.meta().annotations.get(CHANGE).cloned();
     let Some(annotations) = manifest::annotations_mut(&mut document.json) else { return };

@@ -1,18 +1,18 @@
 //! `squall scale`.
 
 use serde_json::json;
-use squall_api::Object;
 use squall_api::apiextensions::v1::CustomResourceSubresourceScale;
 use squall_api::kinds::CustomObject;
+use squall_api::{Object, patch};
 use squall_client::{Event, ResourceRef, Selection, Watch};
 
 use super::change_cause::{CHANGE_CAUSE, Cause, command_line, warn_record_deprecated};
 use crate::cli::{DryRun, ScaleArgs};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::write_options;
+use crate::modify::{patch_locally, write_options};
 use crate::output::Changes;
-use crate::selection::{self, Query};
+use crate::selection::{self, Query, Selected};
 
 /// Sets the number of replicas.
 pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
@@ -25,23 +25,46 @@ pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
     let changes = Changes::of(&args.change)?;
     let mut failures = Vec::new();
     let query = Query { all: args.all, ..Query::of(&args.select, &args.files) };
-    for selected in selection::select_required(context, query, "scale", &mut failures).await? {
-        if let Err(failure) = scale(context, &args, &changes, &selected.resource).await {
-            failures.push(failure);
+    let all = selection::select_required(context, query, "scale", &mut failures).await?;
+    if args.resource_version.is_some() && all.len() > 1 {
+        return Err(Failure::error("cannot use --resource-version with multiple resources"));
+    }
+    // As in kubectl, a missing object is skipped, but any other failure ends the command.
+    for selected in all {
+        let mut json = match selected.manifest() {
+            Some(manifest) if changes.dry_run == DryRun::Client => manifest.clone(),
+            manifest => match selected.live(context).await {
+                Err(error) if error.is_not_found() && manifest.is_none() => {
+                    failures.push(error.into());
+                    continue;
+                }
+                live => {
+                    let live = live?;
+                    if changes.dry_run != DryRun::Client {
+                        scale(context, &args, &changes, &selected, &live).await?;
+                    }
+                    manifest.cloned().unwrap_or_else(|| live.to_json())
+                }
+            },
+        };
+        // Only the server knows where a custom resource has its replicas.
+        let kind = selected.resource.kind;
+        if ["", "apps"].contains(&kind.info().group) {
+            json = patch_locally(kind, json, patch::MERGE, &json!({"spec": {"replicas": args.replicas}}))?;
         }
+        changes.report_json(json, "scaled")?;
     }
     Failure::all(failures)
 }
 
-async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource: &ResourceRef) -> Result<(), Failure> {
-    let before = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
-    let before = before.map(|object| context.with_printer_columns(object)).map_err(|error| match error {
-        squall_client::Error::Api(api) if api.is(squall_client::Reason::NotFound) => {
-            Failure::error(format!("no objects passed to scale {}", api.status.message))
-        }
-        other => other.into(),
-    })?;
-    let replicas = spec_replicas(&before).ok_or_else(|| {
+async fn scale(
+    context: &Context,
+    args: &ScaleArgs,
+    changes: &Changes,
+    Selected { resource, .. }: &Selected,
+    before: &Object,
+) -> Result<(), Failure> {
+    let replicas = spec_replicas(before).ok_or_else(|| {
         Failure::error(format!("cannot scale {}: they have no replicas", resource.kind.info().plural_group()))
     })?;
     if let Some(expected) = args.current_replicas.filter(|expected| *expected >= 0 && *expected != replicas) {
@@ -50,9 +73,6 @@ async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource:
     let version = &before.meta().resource_version;
     if let Some(expected) = args.resource_version.as_ref().filter(|expected| *expected != version) {
         return Err(Failure::error(format!("Expected resource version to be {expected}, was {version}")));
-    }
-    if changes.dry_run == DryRun::Client {
-        return changes.report(&before, "scaled");
     }
     let mut patch = json!({"spec": {"replicas": args.replicas}});
     if args.current_replicas.is_some_and(|expected| expected >= 0) || args.resource_version.is_some() {
@@ -65,12 +85,11 @@ async fn scale(context: &Context, args: &ScaleArgs, changes: &Changes, resource:
         let annotations = json!({"metadata": {"annotations": {CHANGE_CAUSE: command_line()}}});
         context.client.patch(resource, &annotations, options).await?;
     }
-    if let Some(timeout) = args.timeout.filter(|timeout| !timeout.is_zero()) {
+    if let Some(timeout) = args.timeout.filter(|timeout| !timeout.is_zero() && changes.dry_run == DryRun::None) {
         let waited = tokio::time::timeout(timeout, wait(context, resource, args.replicas)).await;
         waited.map_err(|_| Failure::error(format!("timed out waiting for {:?} to be synced", resource.name)))??;
     }
-    let after = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
-    changes.report(&after, "scaled")
+    Ok(())
 }
 
 fn spec_replicas(object: &Object) -> Option<i32> {

@@ -1,8 +1,9 @@
 //! Output of commands that change objects.
 
-use squall_api::Object;
+use serde_json::Value;
+use squall_api::{Object, manifest};
 
-use super::{Format, PrintOptions, line, named, print_objects};
+use super::{Format, ManagedFields, line, print_document};
 use crate::cli::{ChangeArgs, DryRun};
 use crate::failure::Failure;
 
@@ -23,21 +24,34 @@ impl Changes {
 
     /// Fails if the format is unknown.
     pub fn new(output: Option<&str>, dry_run: DryRun) -> Result<Self, Failure> {
-        Ok(Self { format: Format::parse(output)?, managed_fields: false, dry_run })
+        Ok(Self { format: Format::parse_without_tables(output)?, managed_fields: false, dry_run })
     }
 
     /// Prints a line such as `deployment.apps/kubia image updated`. If `-o` selects another format, prints the object
     /// in that format instead.
     pub fn report(&self, object: &Object, outcome: &str) -> Result<(), Failure> {
-        if self.format.is_table() {
-            self.print_line(&format!("{} {outcome}", named(object)));
-            return Ok(());
+        self.report_json(object.to_json(), outcome)
+    }
+
+    /// Like [`Self::report`], for a manifest as the user wrote it, or for a `List` or a `Scale`.
+    pub fn report_json(&self, json: Value, outcome: &str) -> Result<(), Failure> {
+        if self.prints_objects() {
+            return print_document(json, ManagedFields::of(self.managed_fields), &self.format);
         }
-        print_objects(
-            std::slice::from_ref(object),
-            PrintOptions { single: true, managed_fields: self.managed_fields, ..PrintOptions::default() },
-            &self.format,
-        )
+        let text = |field: &str| json[field].as_str().unwrap_or_default();
+        let group = text("apiVersion").split_once('/').map(|(group, _)| format!(".{group}")).unwrap_or_default();
+        let name = Some(manifest::meta(&json, "name")).filter(|name| !name.is_empty()).unwrap_or("<unknown>");
+        let name = format!("{}{group}/{name}", text("kind").to_lowercase());
+        match self.names_only() {
+            true => line(&name),
+            false => self.print_line(&format!("{name} {outcome}")),
+        }
+        Ok(())
+    }
+
+    /// Whether `-o` selects a format for whole objects.
+    pub const fn prints_objects(&self) -> bool {
+        !self.format.is_table() && !self.names_only()
     }
 
     /// Prints a line, with the dry run suffix.

@@ -2,12 +2,12 @@
 
 mod changes;
 mod image_progress;
-pub mod jsonpath;
 mod live;
 mod object;
 mod report;
 pub mod status;
 mod table;
+pub mod values;
 
 use std::borrow::Cow;
 use std::io::{self, ErrorKind, Write};
@@ -18,9 +18,10 @@ use squall_platform::process::{self, ProcessLocal};
 pub use changes::Changes;
 pub use image_progress::with_image_progress;
 pub use live::{Live, with_thousands_separators};
-pub use object::{Format, ManagedFields, PrintOptions, indented, json_of, list_of, named, print_objects};
+pub use object::{Format, ManagedFields, PrintOptions, json_of, list_of, named, print_document, print_objects};
 pub use report::{interrupted, interrupted_or_stdout_closed, report, report_usage};
 pub use table::{TableOptions, print_cells, print_table, rows_as_text};
+pub use values::indented;
 
 use crate::failure::Failure;
 

@@ -1,18 +1,23 @@
 //! Output of whole objects: JSON, YAML, names, templates, custom columns.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use serde_json::{Value, json};
-use squall_api::jsonpath::Path;
+use squall_api::jsonpath::{Path, Template};
 use squall_api::{Object, manifest};
 use squall_client::files;
-use squall_platform::process;
+use squall_platform::process::{self, ProcessLocal};
 
-use super::jsonpath::{Template, text_of};
+use super::values::{cell_of, indented, text_of};
 use super::{line, print_cells, text};
 use crate::failure::Failure;
 
-/// The formats of `-o`, as kubectl lists them, without Go templates.
-const FORMATS: &str = "custom-columns,custom-columns-file,json,jsonpath,jsonpath-as-json,jsonpath-file,name,wide,yaml";
+/// The formats of `-o` that every command has, as kubectl lists them, without Go templates.
+const FORMATS: &str = "json,jsonpath,jsonpath-as-json,jsonpath-file,name,yaml";
 const GAP: usize = 3;
+
+/// Whether this command has printed a YAML document, from which the next one must be separated.
+static HAS_PRINTED_YAML: ProcessLocal<AtomicBool> = ProcessLocal::new(AtomicBool::default);
 
 /// The formats of `-o`.
 #[derive(Debug, Clone)]
@@ -27,35 +32,47 @@ pub enum Format {
     Name,
     /// The output of a template.
     JsonPath(Template),
-    /// The values at a path, as a JSON array.
-    JsonPathAsJson(Path),
+    /// The values at each path of a template, as a JSON array.
+    JsonPathAsJson(Template),
     /// Custom columns: heading and path.
     Columns(Vec<(String, Path)>),
 }
 
 impl Format {
-    /// Parses the value of `-o`; without one, it is a table.
+    /// Parses the value of `-o` for a command that has tables; without one, it is a table.
     pub fn parse(output: Option<&str>) -> Result<Self, Failure> {
-        let Some(output) = output.filter(|output| !output.is_empty()) else { return Ok(Self::Table) };
-        let (name, argument) = output.split_once('=').map_or((output, None), |(name, argument)| (name, Some(argument)));
-        match (name, argument) {
-            ("wide", None) => Ok(Self::Wide),
-            ("json", None) => Ok(Self::Json),
-            ("yaml", None) => Ok(Self::Yaml),
-            ("name", None) => Ok(Self::Name),
-            ("jsonpath" | "jsonpath-as-json", None) => {
-                Err(Failure::error("template format specified but no template given"))
-            }
-            ("custom-columns", None) => {
+        let output = output.unwrap_or_default();
+        match output.split_once('=').unwrap_or((output, "")) {
+            ("wide", "") => Ok(Self::Wide),
+            ("custom-columns" | "custom-columns-file", "") => {
                 Err(Failure::error("custom-columns format specified but no custom columns given"))
             }
-            ("jsonpath", Some(template)) => jsonpath(template).map(Self::JsonPath),
-            ("jsonpath-file", Some(file)) => jsonpath(&read(file)?).map(Self::JsonPath),
-            ("jsonpath-as-json", Some(path)) => Path::relaxed(path).map(Self::JsonPathAsJson).map_err(Failure::error),
-            ("custom-columns", Some(columns)) => columns_of(columns).map(Self::Columns),
-            ("custom-columns-file", Some(file)) => columns_of_file(&read(file)?).map(Self::Columns),
+            ("custom-columns", columns) => columns_of(columns).map(Self::Columns),
+            ("custom-columns-file", file) => columns_of_file(&read(file)?).map(Self::Columns),
+            _ => Self::parse_among(output, &format!("custom-columns,custom-columns-file,{FORMATS},wide")),
+        }
+    }
+
+    /// Like [`Self::parse`], for a command that prints a message unless it prints objects.
+    pub fn parse_without_tables(output: Option<&str>) -> Result<Self, Failure> {
+        Self::parse_among(output.unwrap_or_default(), FORMATS)
+    }
+
+    fn parse_among(output: &str, allowed: &str) -> Result<Self, Failure> {
+        let (name, argument) = output.split_once('=').unwrap_or((output, ""));
+        match (name.to_lowercase().as_str(), argument) {
+            ("", "") => Ok(Self::Table),
+            ("json", "") => Ok(Self::Json),
+            ("yaml", "") => Ok(Self::Yaml),
+            ("name", "") => Ok(Self::Name),
+            ("jsonpath" | "jsonpath-as-json" | "jsonpath-file", "") => {
+                Err(Failure::error("template format specified but no template given"))
+            }
+            ("jsonpath", template) => jsonpath(template).map(Self::JsonPath),
+            ("jsonpath-file", file) => jsonpath(&read(file)?).map(Self::JsonPath),
+            ("jsonpath-as-json", template) => jsonpath(template).map(Self::JsonPathAsJson),
             _ => Err(Failure::error(format!(
-                "unable to match a printer suitable for the output format {output:?}, allowed formats are: {FORMATS}"
+                "unable to match a printer suitable for the output format {output:?}, allowed formats are: {allowed}"
             ))),
         }
     }
@@ -117,34 +134,52 @@ pub struct PrintOptions {
 
 /// Prints objects in a format that is not a table.
 pub fn print_objects(objects: &[Object], options: PrintOptions, format: &Format) -> Result<(), Failure> {
-    let json = |object: &Object| json_of(object, ManagedFields::of(options.managed_fields));
-    let document = || match objects {
-        [object] if options.single => json(object),
-        many => list_of(many.iter().map(json).collect()),
-    };
-    match format {
-        Format::Name => objects.iter().for_each(|object| line(&named(object))),
-        Format::Yaml => text(&manifest::to_yaml(&document())),
-        Format::Json | Format::Table | Format::Wide => line(&indented(&document())?),
-        Format::JsonPath(template) => text(&template.render(&document())),
-        Format::JsonPathAsJson(path) => {
-            let document = document();
-            line(&indented(&Value::Array(path.find(&document).into_iter().cloned().collect()))?);
-        }
-        Format::Columns(columns) => {
+    let managed_fields = ManagedFields::of(options.managed_fields);
+    match (format, objects) {
+        (Format::Name, _) => objects.iter().for_each(|object| line(&named(object))),
+        (Format::Columns(columns), _) => {
             let heading = columns.iter().map(|(heading, _)| heading.clone()).collect();
-            let rows = objects.iter().map(|object| row(&json(object), columns));
-            let cells: Vec<Vec<String>> = (!options.no_headers).then_some(heading).into_iter().chain(rows).collect();
-            print_cells(&cells, GAP);
+            let rows = objects.iter().map(|object| row(&object.to_json(), columns));
+            let cells = (!options.no_headers).then_some(Ok(heading)).into_iter().chain(rows);
+            print_cells(&cells.collect::<Result<Vec<_>, _>>()?, GAP);
         }
+        (_, [object]) if options.single => print_document(object.to_json(), managed_fields, format)?,
+        _ => print_document(list_of(objects.iter().map(Object::to_json).collect()), managed_fields, format)?,
     }
     Ok(())
 }
 
-fn row(json: &Value, columns: &[(String, Path)]) -> Vec<String> {
-    let cell = |path: &Path| match path.find(json).as_slice() {
-        [] => "<none>".to_owned(),
-        found => found.iter().map(|value| text_of(value)).collect::<Vec<String>>().join(","),
+/// Prints an object or a `List` as YAML, as JSON or through a template. All commands print objects with this function.
+pub fn print_document(mut document: Value, managed_fields: ManagedFields, format: &Format) -> Result<(), Failure> {
+    let failed = |problem| Failure::error(format!("error executing jsonpath: {problem}"));
+    if matches!(format, Format::Json | Format::Yaml) {
+        managed_fields.apply(&mut document);
+        let items = document.get_mut("items").and_then(Value::as_array_mut);
+        items.into_iter().flatten().for_each(|item| managed_fields.apply(item));
+    }
+    match format {
+        Format::Yaml => {
+            let separator = if HAS_PRINTED_YAML.swap(true, Ordering::Relaxed) { "---\n" } else { "" };
+            text(&format!("{separator}{}", manifest::to_yaml(&document)));
+        }
+        Format::JsonPath(template) => {
+            let results = template.find(&document).map_err(failed)?.into_iter();
+            text(&results.map(|values| Vec::from_iter(values.into_iter().map(text_of)).join(" ")).collect::<String>());
+        }
+        Format::JsonPathAsJson(template) => {
+            for values in template.find(&document).map_err(failed)? {
+                line(&indented(&values)?);
+            }
+        }
+        Format::Json | Format::Name | Format::Columns(_) | Format::Table | Format::Wide => line(&indented(&document)?),
+    }
+    Ok(())
+}
+
+fn row(json: &Value, columns: &[(String, Path)]) -> Result<Vec<String>, Failure> {
+    let cell = |path: &Path| match path.find(json).map_err(Failure::error)?.as_slice() {
+        [] => Ok("<none>".to_owned()),
+        found => Ok(Vec::from_iter(found.iter().copied().map(cell_of)).join(",")),
     };
     columns.iter().map(|(_, path)| cell(path)).collect()
 }
@@ -168,24 +203,19 @@ impl ManagedFields {
     pub const fn of(shown: bool) -> Self {
         if shown { Self::Shown } else { Self::Hidden }
     }
+
+    fn apply(self, json: &mut Value) {
+        if self == Self::Hidden
+            && let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut)
+        {
+            metadata.remove("managedFields");
+        }
+    }
 }
 
 /// The object as JSON.
 pub fn json_of(object: &Object, managed_fields: ManagedFields) -> Value {
     let mut json = object.to_json();
-    if managed_fields == ManagedFields::Hidden
-        && let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut)
-    {
-        metadata.remove("managedFields");
-    }
+    managed_fields.apply(&mut json);
     json
-}
-
-/// Formats JSON, indented by four spaces.
-pub fn indented(value: &Value) -> Result<String, Failure> {
-    let mut bytes = Vec::new();
-    let formatter = serde_json::ser::PrettyFormatter::with_indent(b"    ");
-    let mut serializer = serde_json::Serializer::with_formatter(&mut bytes, formatter);
-    serde::Serialize::serialize(value, &mut serializer).map_err(Failure::error)?;
-    String::from_utf8(bytes).map_err(Failure::error)
 }

@@ -56,7 +56,7 @@ fn columns(kind: Kind, object: Option<&Object>) -> Vec<(String, Width)> {
 
 fn header(kind: Kind, objects: &[Object], options: &TableOptions) -> Vec<String> {
     let mut cells: Vec<String> = options.event.map(|_| "EVENT".to_owned()).into_iter().collect();
-    cells.extend(options.all_namespaces.then(|| "NAMESPACE".to_owned()));
+    cells.extend((options.all_namespaces && kind.info().is_namespaced()).then(|| "NAMESPACE".to_owned()));
     let visible =
         columns(kind, objects.first()).into_iter().filter(|(_, width)| options.wide || *width == Width::Narrow);
     cells.extend(visible.map(|(heading, _)| heading));
@@ -69,7 +69,7 @@ fn header(kind: Kind, objects: &[Object], options: &TableOptions) -> Vec<String>
 fn row(object: &Object, options: &TableOptions, now: Timestamp) -> Vec<String> {
     let kind = object.kind();
     let mut cells: Vec<String> = options.event.map(str::to_owned).into_iter().collect();
-    cells.extend(options.all_namespaces.then(|| object.meta().namespace.clone()));
+    cells.extend((options.all_namespaces && kind.info().is_namespaced()).then(|| object.meta().namespace.clone()));
     for ((heading, width), cell) in columns(kind, Some(object)).into_iter().zip(object.row(now)) {
         if width == Width::Wide && !options.wide {
             continue;

@@ -35,9 +35,18 @@ fn is_entry_of(entry: &Value, manager: &str, operation: &str) -> bool {
     entry["manager"] == manager && entry["operation"] == operation && entry.get("subresource").is_none()
 }
 
+/// Returns whether a manager owns the last-applied annotation of an object through server-side apply.
+pub fn applies_annotation(object: &Value) -> bool {
+    let entries = object["metadata"]["managedFields"].as_array().into_iter().flatten();
+    entries.filter(|entry| entry["operation"] == "Apply").any(owns_annotation)
+}
+
 fn is_client_side(entry: &Value) -> bool {
-    let annotation = entry["fieldsV1"]["f:metadata"]["f:annotations"].get(format!("f:{LAST_APPLIED}"));
-    annotation.is_some() && entry["operation"] == "Update" && entry.get("subresource").is_none()
+    owns_annotation(entry) && entry["operation"] == "Update" && entry.get("subresource").is_none()
+}
+
+fn owns_annotation(entry: &Value) -> bool {
+    entry["fieldsV1"]["f:metadata"]["f:annotations"].get(format!("f:{LAST_APPLIED}")).is_some()
 }
 
 /// Adds the field set `more`, in `FieldsV1` format, to `fields`.

@@ -9,25 +9,26 @@ use squall_api::{Object, manifest, patch};
 use squall_client::Reason;
 use squall_cluster::own_name;
 
-use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
+use super::change_cause::{Cause, makes_revision, record_change_in_manifest, warn_record_deprecated};
 use super::delete::{self, Deletion};
 use crate::cli::{ApplyArgs, ApplyCommand, DryRun};
 use crate::context::{Context, FIELD_MANAGER};
 use crate::failure::Failure;
 use crate::manifests::{self, Document};
-use crate::modify::{MAX_ATTEMPTS, patch_type, write_options};
-use crate::output::{Changes, indented, line, line_error, text, warnings};
+use crate::modify::{MAX_ATTEMPTS, patch_locally, patch_type, write_options};
+use crate::output::values::{compact, escape_html};
+use crate::output::{Changes, Format, ManagedFields, line, line_error, print_document, warnings};
 use crate::recreation;
-use crate::selection::{self, Namespaces};
+use crate::selection::{self, Query};
 
 /// The default field manager for server-side apply.
 pub const SERVER_SIDE_MANAGER: &str = FIELD_MANAGER;
 /// The default field manager for client-side apply. Other commands use a different manager, so that a migration to
 /// server-side apply takes over only the fields that apply wrote.
-pub const CLIENT_SIDE_MANAGER: &str = "ctl-client-side-apply";
+pub const CLIENT_SIDE_MANAGER: &str = "kubectl-client-side-apply";
 /// The field manager that owns the last-applied annotation after a migration to server-side apply. The annotation is
 /// kept so that the user can return to client-side apply.
-const LAST_APPLIED_MANAGER: &str = "ctl-last-applied";
+const LAST_APPLIED_MANAGER: &str = "kubectl-last-applied";
 
 /// The annotation with the last applied manifest.
 pub const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -64,25 +65,31 @@ pub async fn run(context: &Context, args: ApplyArgs) -> Result<(), Failure> {
         } else {
             applier.client_side(context, &mut document).await
         };
-        match applied {
-            Ok((object, outcome)) => {
-                changes.report(&object, outcome)?;
-                objects.push(object);
-            }
+        let applied = match applied {
+            Ok(applied) => Ok(applied),
             Err(error) if args.force && (error.is(Reason::Invalid) || error.is(Reason::Conflict)) => {
-                match applier.recreate(context, &mut document, &deletion, &error).await {
-                    Ok(object) => changes.report(&object, "configured")?,
-                    Err(failure) => failures.push(failure),
+                applier.recreate(context, &mut document, &deletion, &error).await.map(|json| (json, "configured"))
+            }
+            Err(error) if args.server_side && error.is(Reason::Conflict) => Err(conflict_failure(&error)),
+            Err(error) => Err(Failure::api_with_file(&error, "applying", &document.file)),
+        };
+        match applied {
+            Ok((json, outcome)) => {
+                if !changes.prints_objects() {
+                    changes.report_json(json.clone(), outcome)?;
                 }
+                objects.push(json);
             }
-            Err(error) if args.server_side && error.is(Reason::Conflict) => {
-                failures.push(conflict_failure(&error));
-            }
-            Err(error) => failures.push(Failure::api_with_file(&error, "applying", &document.file)),
+            Err(failure) => failures.push(failure),
         }
     }
     // An object that failed to apply would look as if it had been removed from the files.
     Failure::all(failures)?;
+    match objects.as_slice() {
+        _ if !changes.prints_objects() => {}
+        [one] => changes.report_json(one.clone(), "")?,
+        many => changes.report_json(json!({"apiVersion": "v1", "kind": "List", "metadata": {}, "items": many}), "")?,
+    }
     prune::run(context, &args, &kinds_to_prune, &objects, &deletion).await
 }
 
@@ -91,6 +98,7 @@ fn check_flags(args: &ApplyArgs) -> Result<(), Failure> {
     let dry_run = args.change.dry_run;
     let has_selector = args.selector.as_ref().is_some_and(|selector| !selector.trim().is_empty());
     let refusals = [
+        (args.force_conflicts && !args.server_side, "--force-conflicts only works with --server-side"),
         (
             args.server_side && dry_run == DryRun::Client,
             "--dry-run=client doesn't work with --server-side (did you mean --dry-run=server instead?)",
@@ -123,7 +131,7 @@ impl Applier<'_> {
         &self,
         context: &Context,
         document: &mut Document,
-    ) -> Result<(Object, &'static str), squall_client::Error> {
+    ) -> Result<(Value, &'static str), squall_client::Error> {
         if self.cause == Cause::Command {
             record_change_in_manifest(document.kind, &mut document.json, Cause::Command);
         }
@@ -135,34 +143,32 @@ impl Applier<'_> {
         };
         let mut patch = patch_for(document, &live);
         if patch.as_object().is_some_and(serde_json::Map::is_empty) {
-            return Ok((live, "unchanged"));
+            return Ok((live.to_json(), "unchanged"));
         }
-        if patch.pointer("/spec/template").is_some() {
+        let content_type = patch_type(document.kind);
+        let result = patch_locally(document.kind, live.to_json(), content_type, &patch);
+        if self.changes.dry_run == DryRun::Client {
+            return Ok((result?, "configured"));
+        }
+        if result.is_ok_and(|result| makes_revision(&live, &result)) {
             record_change_in_manifest(document.kind, &mut patch, self.cause);
         }
-        if self.changes.dry_run == DryRun::Client {
-            return Ok((live, "configured"));
-        }
         let bytes = patch.to_string().into_bytes();
-        let reply =
-            context.client.patch_as(&document.object(), patch_type(document.kind), bytes, self.options()).await?;
+        let reply = context.client.patch_as(&document.object(), content_type, bytes, self.options()).await?;
         warnings(&reply.warnings);
-        let after = reply.object()?;
-        let same =
-            after.meta().resource_version == live.meta().resource_version && self.changes.dry_run == DryRun::None;
-        Ok((after, if same { "unchanged" } else { "configured" }))
+        Ok((reply.object()?.to_json(), "configured"))
     }
 
-    async fn create(&self, context: &Context, document: &mut Document) -> Result<Object, squall_client::Error> {
+    async fn create(&self, context: &Context, document: &mut Document) -> Result<Value, squall_client::Error> {
         manifest::remove_nulls(&mut document.json);
-        record_change_in_manifest(document.kind, &mut document.json, self.cause);
         if self.changes.dry_run == DryRun::Client {
-            return manifests::decode_locally(document.kind, document.json.clone());
+            return Ok(document.json.clone());
         }
+        record_change_in_manifest(document.kind, &mut document.json, self.cause);
         let manifest = manifests::for_creation(document.json.clone());
         let reply = context.client.create(&document.collection(), manifest, self.options()).await?;
         warnings(&reply.warnings);
-        reply.object()
+        Ok(reply.object()?.to_json())
     }
 
     /// Deletes an object and creates it from its manifest, after `refusal` of its patch.
@@ -172,7 +178,7 @@ impl Applier<'_> {
         document: &mut Document,
         deletion: &Deletion,
         refusal: &squall_client::Error,
-    ) -> Result<Object, Failure> {
+    ) -> Result<Value, Failure> {
         let resource = document.object();
         let former = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await;
         let former = former.map_err(|_| Failure::api_with_file(refusal, "applying", &document.file))?;
@@ -193,7 +199,7 @@ impl Applier<'_> {
         context: &Context,
         document: &Document,
         force: bool,
-    ) -> Result<(Object, &'static str), squall_client::Error> {
+    ) -> Result<(Value, &'static str), squall_client::Error> {
         let apply = async || {
             let bytes = document.json.to_string().into_bytes();
             context.client.apply(&document.object(), bytes, force, self.options()).await
@@ -202,15 +208,14 @@ impl Applier<'_> {
         warnings(&reply.warnings);
         let mut object = reply.object()?;
         if self.changes.dry_run == DryRun::None {
-            let migrated = self.migrate(context, document, object.clone()).await?;
-            if object.meta().annotations.contains_key(LAST_APPLIED) && self.field_manager == SERVER_SIDE_MANAGER {
-                object = update_last_applied(context, document).await?;
+            if self.field_manager == SERVER_SIDE_MANAGER {
+                object = keep_last_applied(context, document, object).await?;
             }
-            if migrated {
+            if self.migrate(context, document, object.clone()).await? {
                 object = apply().await?.object()?;
             }
         }
-        Ok((object, "serverside-applied"))
+        Ok((object.to_json(), "serverside-applied"))
     }
 
     /// Transfers the fields owned by client-side apply to the server-side manager. Returns `true` if any were
@@ -242,19 +247,22 @@ impl Applier<'_> {
     }
 }
 
-/// Stores the manifest in the last-applied annotation, using a dedicated field manager.
-async fn update_last_applied(context: &Context, document: &Document) -> Result<Object, squall_client::Error> {
-    let mut annotated = document.clone();
-    set_last_applied(&mut annotated);
-    let text = annotated.json.pointer("/metadata/annotations").and_then(|annotations| annotations.get(LAST_APPLIED));
+/// Gives the last-applied annotation an owner that a migration leaves alone. The server keeps the annotation current.
+async fn keep_last_applied(
+    context: &Context,
+    document: &Document,
+    object: Object,
+) -> Result<Object, squall_client::Error> {
+    let text =
+        object.meta().annotations.get(LAST_APPLIED).filter(|_| !migration::applies_annotation(&object.to_json()));
+    let Some(text) = text else { return Ok(object) };
     let config = json!({
         "apiVersion": document.kind.info().api_version(),
         "kind": document.kind.info().kind,
         "metadata": {"name": document.name(), "namespace": document.namespace, "annotations": {LAST_APPLIED: text}},
     });
     let options = write_options(DryRun::None, Some(LAST_APPLIED_MANAGER));
-    let reply = context.client.apply(&document.object(), config.to_string().into_bytes(), true, options).await?;
-    reply.object()
+    context.client.apply(&document.object(), config.to_string().into_bytes(), false, options).await?.object()
 }
 
 /// Returns the patch from the live object to the manifest. Warns about an object that was not created by apply.
@@ -274,19 +282,18 @@ fn patch_for(document: &Document, live: &Object) -> Value {
     patch::three_way(document.kind, &original, &document.json, &live.to_json())
 }
 
-/// Prepares a manifest for comparison: sets its namespace and ensures that it has an annotations map. Without the map,
-/// the three-way merge patch would remove annotations that other clients set.
+/// Prepares a manifest for comparison: ensures that it has an annotations map. Without the map, the three-way merge patch
+/// would remove annotations that other clients set.
 pub fn normalize(document: &mut Document) {
-    let namespace = document.namespace.clone();
-    if let Some(metadata) = document.json.get_mut("metadata").and_then(Value::as_object_mut)
-        && !namespace.is_empty()
-    {
-        metadata.insert("namespace".to_owned(), Value::String(namespace));
-    }
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {
         // kubectl reads a null annotation as an empty one.
         annotations.values_mut().filter(|value| value.is_null()).for_each(|value| *value = "".into());
     }
+}
+
+/// Returns whether a manifest has the annotation, as an exported one does. A write must then keep it current.
+pub fn has_last_applied(document: &Document) -> bool {
+    document.json["metadata"]["annotations"][LAST_APPLIED].as_str().is_some_and(|text| !text.is_empty())
 }
 
 /// Stores the manifest in its own last-applied annotation. The next apply compares its manifest with the stored one.
@@ -295,7 +302,7 @@ pub fn set_last_applied(document: &mut Document) {
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {
         annotations.remove(LAST_APPLIED);
     }
-    let text = format!("{}\n", document.json);
+    let text = format!("{}\n", compact(&document.json));
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {
         annotations.insert(LAST_APPLIED.to_owned(), Value::String(text));
     }
@@ -314,23 +321,24 @@ fn conflict_failure(error: &squall_client::Error) -> Failure {
 }
 
 async fn view_last_applied(context: &Context, resource: &[String], output: &str) -> Result<(), Failure> {
-    for target in selection::parse_named(context, resource).await? {
-        let namespace = selection::namespace_of(target.kind, context, Namespaces::Current);
-        for name in &target.names {
-            let object = selection::get(&context.client, target.kind, &namespace, name).await?;
-            let applied = object.meta().annotations.get(LAST_APPLIED);
-            let applied = applied.ok_or_else(|| {
-                Failure::error(format!("no last-applied-configuration annotation found on resource: {name}"))
-            })?;
-            let json = manifest::parse(applied).map_err(Failure::error)?;
-            match output {
-                "json" => line(&indented(&json)?),
-                "yaml" => text(&manifest::to_yaml(&json)),
-                other => {
-                    return Err(Failure::error(format!(
-                        "Unexpected -o output mode: {other}, the flag 'output' must be one of yaml|json"
-                    )));
-                }
+    let mut failures = Vec::new();
+    let objects = selection::live(context, Query { resource, ..Query::default() }, &mut failures).await?;
+    Failure::all(failures)?;
+    let manifests = objects.iter().map(|object| {
+        let meta = object.meta();
+        let applied = meta.annotations.get(LAST_APPLIED).ok_or_else(|| {
+            Failure::error(format!("no last-applied-configuration annotation found on resource: {}", meta.name))
+        })?;
+        manifest::parse(applied).map_err(Failure::error)
+    });
+    for json in manifests.collect::<Result<Vec<Value>, Failure>>()? {
+        match output {
+            "json" => line(&escape_html(&format!("{json:#}"))),
+            "yaml" => print_document(json, ManagedFields::Shown, &Format::Yaml)?,
+            other => {
+                return Err(Failure::error(format!(
+                    "Unexpected -o output mode: {other}, the flag 'output' must be one of yaml|json"
+                )));
             }
         }
     }

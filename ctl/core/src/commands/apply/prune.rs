@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use squall_api::{Kind, Object};
+use serde_json::Value;
+use squall_api::{Kind, manifest};
 use squall_client::ResourceRef;
 
 use super::LAST_APPLIED;
@@ -44,13 +45,14 @@ pub async fn run(
     context: &Context,
     args: &ApplyArgs,
     kinds: &[Kind],
-    applied: &[Object],
+    applied: &[Value],
     deletion: &Deletion,
 ) -> Result<(), Failure> {
     let changes = Changes::of(&args.change)?;
-    let uids: BTreeSet<&str> = applied.iter().map(|object| object.meta().uid.as_str()).collect();
-    let namespaces = applied.iter().map(|object| &object.meta().namespace).chain(&context.explicit_namespace);
-    let namespaces: BTreeSet<&str> = namespaces.map(String::as_str).filter(|name| !name.is_empty()).collect();
+    let uids: BTreeSet<&str> = applied.iter().map(|json| manifest::meta(json, "uid")).collect();
+    let namespaces = applied.iter().map(|json| manifest::meta(json, "namespace"));
+    let namespaces: BTreeSet<&str> =
+        namespaces.chain(context.explicit_namespace.as_deref()).filter(|name| !name.is_empty()).collect();
     let mut pending = Vec::new();
     for namespace in namespaces.into_iter().chain([""]) {
         for &kind in kinds.iter().filter(|kind| kind.info().is_namespaced() != namespace.is_empty()) {

@@ -39,14 +39,15 @@ impl MapOutputs<'_> {
     /// should have had.
     pub fn finish(&self, map: &mut Map, missing: Option<Summary>) -> Result<(), Failure> {
         map.conclude();
+        let cases = Vec::from_iter(map.test_cases(self.fail_on).into_iter().chain(missing));
+        let outcome = cases.iter().map(|case| case.outcome).max().unwrap_or(Outcome::Pass);
         match self.format {
             Some(StatusOutput::Json) => line(&serde_json::to_string_pretty(map).map_err(Failure::error)?),
-            None if self.map.details => text::details(map, self.fail_on).lines().for_each(line),
-            None => text::summary(map, self.fail_on).lines().for_each(line),
+            None if self.map.details => text::details(map, outcome).lines().for_each(line),
+            None => text::summary(map, outcome, self.fail_on).lines().for_each(line),
         }
         write(self.files.report.as_ref(), || Ok(html::html(map)))?;
-        write(self.map.markdown.as_ref(), || Ok(markdown::markdown(map, self.fail_on)))?;
-        let cases = Vec::from_iter(map.test_cases(self.fail_on).into_iter().chain(missing));
+        write(self.map.markdown.as_ref(), || Ok(markdown::markdown(map, outcome, self.fail_on)))?;
         let verdict = verdict(&cases);
         self.write_junit(cases)?;
         write(self.files.results.as_ref(), || serde_json::to_string(map).map_err(Failure::error))?;

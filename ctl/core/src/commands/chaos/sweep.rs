@@ -57,7 +57,8 @@ pub async fn run(args: &SweepArgs, global: &Global) -> Result<(), Failure> {
     let show = |Progress { done, failed, wanted, left, tries_remedy }| {
         let seconds = start.elapsed().as_secs();
         let remedy = if tries_remedy { ", plus the trial of a remedy" } else { "" };
-        let progress = format!("{done} of {wanted} cells, {failed} failed, about {} s to go{remedy}", left.as_secs());
+        let failed = if failed == 0 { String::new() } else { format!(", {failed} failed") };
+        let progress = format!("{done} of {wanted} cells{failed}, about {} s to go{remedy}", left.as_secs());
         live.show(&format!("{seconds:4} s"), &(seconds / PROGRESS_SECONDS).to_string(), &[progress]);
     };
     let filled = interruption.run(Box::pin(sweeper.fill(&mut map, selection, show))).await;

@@ -1,23 +1,29 @@
 //! Builds the roles and bindings of `squall create`.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
 use squall_api::Kind;
 
 use super::object;
 use crate::cli::{CreateBindingArgs, CreateClusterRoleArgs, CreateRoleArgs, RuleArgs};
 use crate::failure::Failure;
+use crate::kinds::Kinds;
 
 const GROUP: &str = "rbac.authorization.k8s.io";
 const VERSION: &str = "rbac.authorization.k8s.io/v1";
+/// The verbs for resources that are no kinds, such as the users that someone may impersonate.
+const SPECIAL_VERBS: [&str; 2] = ["impersonate", "use"];
+const URL_VERBS: [&str; 8] = ["*", "get", "post", "put", "delete", "patch", "head", "options"];
 
-pub fn role(args: &CreateRoleArgs) -> Result<Value, Failure> {
+pub fn role(kinds: &Kinds, args: &CreateRoleArgs) -> Result<Value, Failure> {
     if args.rule.resource.is_empty() {
         return Err(Failure::error("at least one resource must be specified"));
     }
-    Ok(object(VERSION, "Role", &args.name, json!({"rules": rules(&args.rule)?})))
+    Ok(object(VERSION, "Role", &args.name, json!({"rules": rules(kinds, &args.rule)?})))
 }
 
-pub fn cluster_role(args: &CreateClusterRoleArgs) -> Result<Value, Failure> {
+pub fn cluster_role(kinds: &Kinds, args: &CreateClusterRoleArgs) -> Result<Value, Failure> {
     if let Some(selector) = &args.aggregation_rule {
         let labels: Option<Map<String, Value>> =
             selector.split(',').map(|pair| pair.split_once('=').map(|(k, v)| (k.to_owned(), v.into()))).collect();
@@ -26,9 +32,12 @@ pub fn cluster_role(args: &CreateClusterRoleArgs) -> Result<Value, Failure> {
         let rule = json!({"clusterRoleSelectors": [{"matchLabels": labels}]});
         return Ok(object(VERSION, "ClusterRole", &args.name, json!({"aggregationRule": rule, "rules": []})));
     }
-    let mut rules = if args.rule.resource.is_empty() { Vec::new() } else { rules(&args.rule)? };
+    let mut rules = if args.rule.resource.is_empty() { Vec::new() } else { rules(kinds, &args.rule)? };
     if !args.non_resource_url.is_empty() {
-        rules.push(json!({"verbs": args.rule.verb, "nonResourceURLs": args.non_resource_url}));
+        if let Some(verb) = verbs(&args.rule).into_iter().find(|verb| !URL_VERBS.contains(verb)) {
+            return Err(Failure::error(format!("invalid verb: '{verb}' for nonResourceURL")));
+        }
+        rules.push(json!({"verbs": verbs(&args.rule), "nonResourceURLs": args.non_resource_url}));
     }
     if rules.is_empty() {
         return Err(Failure::error("at least one resource or nonResourceURL must be specified"));
@@ -36,28 +45,37 @@ pub fn cluster_role(args: &CreateClusterRoleArgs) -> Result<Value, Failure> {
     Ok(object(VERSION, "ClusterRole", &args.name, json!({"rules": rules})))
 }
 
+/// Returns each verb once, or only `*`.
+fn verbs(args: &RuleArgs) -> Vec<&str> {
+    let mut verbs = Vec::new();
+    for verb in args.verb.iter().map(String::as_str) {
+        verbs.extend((!verbs.contains(&verb)).then_some(verb));
+    }
+    if verbs.contains(&"*") { vec!["*"] } else { verbs }
+}
+
 /// Builds one rule for each API group. For example, `deployments.apps/scale` belongs to the group `apps`.
-fn rules(args: &RuleArgs) -> Result<Vec<Value>, Failure> {
+fn rules(kinds: &Kinds, args: &RuleArgs) -> Result<Vec<Value>, Failure> {
     if args.verb.is_empty() {
         return Err(Failure::error("at least one verb must be specified"));
     }
-    let mut groups: Vec<(String, Vec<String>)> = Vec::new();
+    let mut groups: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let is_special = verbs(args).iter().any(|verb| SPECIAL_VERBS.contains(verb));
     for name in &args.resource {
         let (name, subresource) =
             name.split_once('/').map_or((name.as_str(), String::new()), |(w, p)| (w, format!("/{p}")));
-        // An unknown resource is used as written.
-        let (group, resource) = match Kind::from_user_name(name) {
+        let (group, resource) = match kinds.resolve(name) {
             Some(kind) => (kind.info().group, kind.info().plural),
-            None => name.split_once('.').map_or(("", name), |(resource, group)| (group, resource)),
+            None if is_special || name.starts_with('*') => {
+                name.split_once('.').map_or(("", name), |(resource, group)| (group, resource))
+            }
+            None => return Err(Failure::error(format!("the server doesn't have a resource type {name:?}"))),
         };
-        let resource = format!("{resource}{subresource}");
-        match groups.iter_mut().find(|(known, _)| known == group) {
-            Some((_, resources)) => resources.push(resource),
-            None => groups.push((group.to_owned(), vec![resource])),
-        }
+        let (resource, resources) = (format!("{resource}{subresource}"), groups.entry(group).or_default());
+        resources.extend((!resources.contains(&resource)).then_some(resource));
     }
     let rule = |(group, resources)| {
-        let mut rule = json!({"verbs": args.verb, "apiGroups": [group], "resources": resources});
+        let mut rule = json!({"verbs": verbs(args), "apiGroups": [group], "resources": resources});
         if !args.resource_name.is_empty() {
             rule["resourceNames"] = json!(args.resource_name);
         }

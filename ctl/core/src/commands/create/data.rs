@@ -17,6 +17,7 @@ use crate::cli::{
     CreationArgs, EntryArgs,
 };
 use crate::failure::Failure;
+use crate::output::values::escape_html;
 
 /// The Secret key that holds the Docker config file.
 const DOCKER_CONFIG_KEY: &str = ".dockerconfigjson";
@@ -78,12 +79,12 @@ fn registry(args: &CreateRegistrySecretArgs) -> Result<Value, Failure> {
         let user = &args.docker_username;
         let password = &args.docker_password;
         let auth = BASE64_STANDARD.encode(format!("{user}:{password}"));
-        let mut account = json!({"username": user, "password": password, "auth": auth});
-        if !args.docker_email.is_empty() {
-            account["email"] = args.docker_email.as_str().into();
-        }
-        let server = args.docker_server.as_str();
-        entries.add(DOCKER_CONFIG_KEY, json!({"auths": {server: account}}).to_string().into_bytes())?;
+        // With kubectl's order of the fields, both clients write the same bytes.
+        let fields = [("username", user), ("password", password), ("email", &args.docker_email), ("auth", &auth)];
+        let fields = fields.iter().filter(|(_, value)| !value.is_empty());
+        let account = Vec::from_iter(fields.map(|(name, value)| format!("{}:{}", json!(name), json!(value)))).join(",");
+        let config = format!(r#"{{"auths":{{{}:{{{account}}}}}}}"#, json!(args.docker_server));
+        entries.add(DOCKER_CONFIG_KEY, escape_html(&config).into_bytes())?;
     }
     Ok(entries.into_secret(Some("kubernetes.io/dockerconfigjson")))
 }

@@ -12,13 +12,14 @@ use serde_json::{Value, json};
 use squall_api::{Kind, Object};
 use squall_client::ResourceRef;
 
-use super::apply::set_last_applied;
+use super::apply::{LAST_APPLIED, has_last_applied, set_last_applied};
 use super::change_cause::{Cause, record_change_in_manifest, warn_record_deprecated};
 use crate::cli::{ChangeArgs, CreateArgs, CreateCommand, CreationArgs, DryRun};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::manifests::{self, Document};
+use crate::manifests;
 use crate::modify::write_options;
+use crate::output::values::compact;
 use crate::output::{Changes, warnings};
 
 /// The outcome that is printed for a created object.
@@ -38,15 +39,17 @@ pub async fn run(context: &Context, args: CreateArgs) -> Result<(), Failure> {
     let mut failures = Vec::new();
     let selector = args.selector.as_deref();
     for mut document in manifests::read_required(context, &args.manifests, selector, "create", &mut failures).await? {
-        if args.save_config {
+        if args.save_config || has_last_applied(&document) {
             set_last_applied(&mut document);
         }
-        if changes.dry_run != DryRun::Client {
-            record_change_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
+        if changes.dry_run == DryRun::Client {
+            failures.extend(changes.report_json(document.json, CREATED).err());
+            continue;
         }
+        record_change_in_manifest(document.kind, &mut document.json, Cause::of(args.change.record));
         let create = Creation { context, changes: &changes, args: &args.change, validation };
         match create.send(&document.collection(), document.json.clone()).await {
-            Ok(object) => changes.report(&object, CREATED)?,
+            Ok(object) => failures.extend(changes.report(&object, CREATED).err()),
             Err(error) => failures.push(Failure::api_with_file(&error, "creating", &document.file)),
         }
     }
@@ -75,7 +78,7 @@ impl Creation<'_> {
 }
 
 async fn create_from_args(context: &Context, command: CreateCommand) -> Result<(), Failure> {
-    let (kind, json, args) = build(command)?;
+    let (kind, json, args) = build(context, command).await?;
     create_and_report(context, kind, json, &args, CREATED).await
 }
 
@@ -99,9 +102,10 @@ pub async fn create_and_report(
         metadata.entry("namespace").or_insert(namespace.into());
     }
     if creation.save_config {
-        let mut document = Document { json, file: String::new(), kind, namespace: String::new() };
-        set_last_applied(&mut document);
-        json = document.json;
+        let mut object = manifests::decode_locally(kind, json)?;
+        let text = format!("{}\n", compact(&object.to_json()));
+        object.meta_mut().annotations.insert(LAST_APPLIED.to_owned(), text);
+        json = object.to_json();
     }
     // Do not annotate the output of a client dry run, because users often save that output as a manifest.
     if changes.dry_run != DryRun::Client {
@@ -134,7 +138,7 @@ fn error_subject(json: &Value) -> Option<String> {
 }
 
 /// Builds the object that a subcommand describes.
-fn build(command: CreateCommand) -> Result<(Kind, Value, CreationArgs), Failure> {
+async fn build(context: &Context, command: CreateCommand) -> Result<(Kind, Value, CreationArgs), Failure> {
     Ok(match command {
         CreateCommand::Namespace { name, creation } => {
             (Kind::Namespace, object("v1", "Namespace", &name, json!({})), creation)
@@ -156,8 +160,10 @@ fn build(command: CreateCommand) -> Result<(Kind, Value, CreationArgs), Failure>
         CreateCommand::Quota(args) => with_kind(limits::quota(&args)?, args.creation)?,
         CreateCommand::Priorityclass(args) => with_kind(limits::priority_class(&args), args.creation)?,
         CreateCommand::Ingress(args) => with_kind(ingress::ingress(&args)?, args.creation)?,
-        CreateCommand::Role(args) => (Kind::Role, access::role(&args)?, args.creation),
-        CreateCommand::Clusterrole(args) => (Kind::ClusterRole, access::cluster_role(&args)?, args.creation),
+        CreateCommand::Role(args) => (Kind::Role, access::role(context.kinds().await?, &args)?, args.creation),
+        CreateCommand::Clusterrole(args) => {
+            (Kind::ClusterRole, access::cluster_role(context.kinds().await?, &args)?, args.creation)
+        }
         CreateCommand::Rolebinding(args) => {
             (Kind::RoleBinding, access::binding(Kind::RoleBinding, &args)?, args.creation)
         }

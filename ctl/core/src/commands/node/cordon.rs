@@ -9,6 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::modify;
 use crate::output::Changes;
+use crate::selection;
 
 /// Whether new pods can be scheduled on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,7 +43,8 @@ pub async fn set_scheduling(
     dry_run: DryRun,
 ) -> Result<(), Failure> {
     let changes = Changes::new(None, dry_run)?;
-    let changed = modify(context, node, dry_run, None, |object| {
+    let live = selection::get(&context.client, node.kind, "", &node.name).await?;
+    let changed = modify(context, live, dry_run, None, |object| {
         if let Object::Node(node) = object {
             node.spec.unschedulable = scheduling == Scheduling::Stopped;
         }

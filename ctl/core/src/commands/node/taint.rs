@@ -32,12 +32,12 @@ pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
     let changes = Changes::new(None, args.dry_run)?;
     let mut failures = Vec::new();
     let query = Query { resource, selector: args.selector.as_deref(), all: args.all, ..Query::default() };
-    for selected in selection::select(context, query, &mut failures).await? {
+    for node in selection::live(context, query, &mut failures).await? {
+        let name = node.meta().name.clone();
         let mut outcome = "";
-        let changed = modify(context, &selected.resource, args.dry_run, None, |object| match object {
+        let changed = modify(context, node, args.dry_run, None, |object| match object {
             Object::Node(node) => {
-                outcome =
-                    apply(&mut node.spec.taints, &updates, OnExisting::of(args.overwrite), &selected.resource.name)?;
+                outcome = apply(&mut node.spec.taints, &updates, OnExisting::of(args.overwrite), &name)?;
                 Ok(())
             }
             other => Err(Failure::error(format!("{} cannot have taints, only nodes can", other.kind().info().plural))),
@@ -45,7 +45,7 @@ pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
         .await;
         match changed {
             Ok(Some(object)) => changes.report(&object, outcome)?,
-            Ok(None) => changes.print_line(&format!("node/{} not tainted", selected.resource.name)),
+            Ok(None) => changes.print_line(&format!("node/{name} not tainted")),
             Err(failure) => failures.push(failure),
         }
     }

@@ -2,7 +2,6 @@
 
 use jiff::tz::TimeZone;
 use squall_api::{Kind, Object};
-use squall_client::ResourceRef;
 
 use super::{select_targets, workload};
 use crate::cli::RolloutChangeArgs;
@@ -45,29 +44,18 @@ impl RolloutChange {
 pub async fn run(context: &Context, change: RolloutChange, args: RolloutChangeArgs) -> Result<(), Failure> {
     warn_record_deprecated(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;
-    let unsupported = |resource: &ResourceRef| {
-        Failure::error(format!(
-            "{} {:?} {} is not supported",
-            resource.kind.info().plural_group(),
-            resource.name,
-            change.progressive()
-        ))
+    let unsupported = |object: &Object| {
+        let (kind, name) = (object.kind().info().plural_group(), &object.meta().name);
+        Failure::error(format!("{kind} {name:?} {} is not supported", change.progressive()))
     };
-    let mut failures = Vec::new();
     let is_supported = |kind| kind == Kind::Deployment || (change == RolloutChange::Restart && has_revisions(kind));
-    for resource in select_targets(context, &args.targets, is_supported, unsupported).await? {
-        let field_manager = args.change.field_manager.as_deref();
-        match modify(context, &resource, changes.dry_run, field_manager, |object| {
+    let (objects, mut failures) = select_targets(context, &args.targets, is_supported, unsupported).await?;
+    for live in objects {
+        let unchanged = Failure::error(format!("failed to create patch for {}: no changes", live.meta().name));
+        let stored = modify(context, live, changes.dry_run, args.change.field_manager.as_deref(), |object| {
             apply(object, change, Cause::of(args.change.record))
-        })
-        .await
-        {
-            Ok(Some(object)) => changes.report(&object, change.past_tense())?,
-            Ok(None) => {
-                failures.push(Failure::error(format!("failed to create patch for {}: no changes", resource.name)));
-            }
-            Err(failure) => failures.push(failure),
-        }
+        });
+        failures.extend(stored.await.and_then(|it| changes.report(&it.ok_or(unchanged)?, change.past_tense())).err());
     }
     Failure::all(failures)
 }

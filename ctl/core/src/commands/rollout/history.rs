@@ -1,9 +1,7 @@
 //! `squall rollout history`: shows the revisions and the cause of each.
 
-use serde_json::{Value, json};
 use squall_api::describe::describe_template;
-use squall_api::revision;
-use squall_client::ResourceRef;
+use squall_api::{Object, revision};
 
 use super::revisions::{Revision, Workload};
 use super::{select_targets, undo};
@@ -12,7 +10,7 @@ use crate::commands::change_cause::{CHANGE, CHANGE_CAUSE};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::has_revisions;
-use crate::output::{Format, PrintOptions, escaped, indented, line, named, print_objects, rows_as_text, text};
+use crate::output::{Format, PrintOptions, escaped, line, named, print_objects, rows_as_text, text};
 
 /// The column gap. kubectl's revision tables are narrower than its other tables.
 const GAP: usize = 2;
@@ -22,58 +20,43 @@ pub async fn run(context: &Context, args: RolloutHistoryArgs) -> Result<(), Fail
     if args.revision < 0 {
         return Err(Failure::error(format!("revision must be a positive integer: {}", args.revision)));
     }
-    let format = Format::parse(args.output.as_deref())?;
-    let unsupported = |resource: &ResourceRef| {
-        Failure::error(format!("no history viewer has been implemented for {:?}", resource.kind.info().kind))
+    let format = match args.output.as_deref() {
+        Some("wide") => Format::Wide,
+        output => Format::parse_without_tables(output)?,
     };
-    let mut failures = Vec::new();
-    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
-        if let Err(failure) = show(context, &resource, &args, &format).await {
-            failures.push(failure);
-        }
+    let unsupported = |object: &Object| {
+        Failure::error(format!("no history viewer has been implemented for {:?}", object.kind().info().kind))
+    };
+    let (objects, mut failures) = select_targets(context, &args.targets, has_revisions, unsupported).await?;
+    for object in objects {
+        failures.extend(Workload::read(context, object).await.and_then(|it| show(&it, &args, &format)).err());
     }
     Failure::all(failures)
 }
 
-async fn show(
-    context: &Context,
-    resource: &ResourceRef,
+fn show(
+    Workload { object, revisions, .. }: &Workload,
     args: &RolloutHistoryArgs,
     format: &Format,
 ) -> Result<(), Failure> {
-    let workload = Workload::read(context, resource).await?;
-    let revisions = &workload.revisions;
     if let Some(range) = &args.diff {
         return diff(revisions, range);
     }
-    let name = named(&workload.object);
+    let name = named(object);
     if args.revision > 0 {
         return show_revision(&name, find(revisions, args.revision)?, format);
     }
+    if !format.is_table() {
+        return revisions.iter().try_for_each(|revision| show_revision(&name, revision, format));
+    }
+    line(&format!("{name} "));
     let entries = entries(revisions);
     match format {
-        Format::Json | Format::Yaml => {
-            let items: Vec<Value> = entries.iter().map(Entry::json).collect();
-            let kind = resource.kind.info().singular;
-            let value = json!({kind: resource.name, "namespace": resource.namespace, "revisions": items});
-            match format {
-                Format::Yaml => text(&squall_api::manifest::to_yaml(&value)),
-                _ => line(&indented(&value)?),
-            }
-        }
-        _ => {
-            line(&format!("{name} "));
-            if entries.is_empty() {
-                line("No rollout history found.");
-                return Ok(());
-            }
-            match format {
-                Format::Wide => print(&WIDE, entries.iter().map(wide)),
-                _ => print(&NARROW, entries.iter().map(narrow)),
-            }
-            line("");
-        }
+        _ if entries.is_empty() => text("No rollout history found."),
+        Format::Wide => print(&WIDE, entries.iter().map(wide)),
+        _ => print(&NARROW, entries.iter().map(narrow)),
     }
+    line("");
     Ok(())
 }
 
@@ -88,7 +71,9 @@ fn show_revision(name: &str, revision: &Revision, format: &Format) -> Result<(),
         return print_objects(object, PrintOptions { single: true, ..PrintOptions::default() }, format);
     }
     let mut template = revision.template.clone();
-    if let Some(cause) = revision.metadata.annotations.get(CHANGE_CAUSE) {
+    if let Some(cause) = revision.metadata.annotations.get(CHANGE_CAUSE)
+        && matches!(revision.object, Object::ReplicaSet(_))
+    {
         template.metadata.annotations.insert(CHANGE_CAUSE.to_owned(), cause.clone());
     }
     line(&format!("{name} with revision #{}", revision.number));
@@ -113,8 +98,6 @@ fn diff(revisions: &[Revision], range: &str) -> Result<(), Failure> {
 #[derive(Debug, PartialEq, Eq)]
 struct Entry {
     revision: i64,
-    /// The kind (like `replicaSet`) and name of the object that stores the revision.
-    stored: (&'static str, String),
     images: Vec<String>,
     cause: Option<String>,
     /// The change that created the template, if it was recorded.
@@ -127,23 +110,6 @@ struct ChangeRecord {
     time: String,
     author: String,
     command: String,
-}
-
-impl Entry {
-    fn json(&self) -> Value {
-        let change = self.change.as_ref();
-        let kind = self.stored.0;
-        let name = &self.stored.1;
-        json!({
-            "revision": self.revision,
-            kind: name,
-            "images": self.images,
-            "changeCause": self.cause,
-            "time": change.map(|change| &change.time),
-            "author": change.map(|change| &change.author),
-            "command": change.map(|change| &change.command),
-        })
-    }
 }
 
 /// Returns the revisions in order.
@@ -166,8 +132,7 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
             _ => cause,
         };
         let images = revision.template.spec.containers.iter().map(|container| container.image.clone()).collect();
-        let stored = (revision.stored_in(), revision.metadata.name.clone());
-        entries.push(Entry { revision: revision.number, stored, images, cause, change });
+        entries.push(Entry { revision: revision.number, images, cause, change });
     }
     entries
 }

@@ -9,9 +9,7 @@ mod status;
 mod undo;
 mod workload;
 
-use squall_api::Kind;
-use squall_api::apps::v1::Deployment;
-use squall_client::{Api, ResourceRef};
+use squall_api::{Kind, Object};
 
 use crate::cli::{RolloutCommand, RolloutTargets};
 use crate::context::Context;
@@ -31,13 +29,13 @@ pub async fn run(context: &Context, command: RolloutCommand) -> Result<(), Failu
     }
 }
 
-/// Returns the selected objects. Fails with the `unsupported` error for each object whose kind is not supported.
+/// Returns the selected objects, and the failures for those that are missing or of a kind that is not supported.
 async fn select_targets(
     context: &Context,
     targets: &RolloutTargets,
     is_supported: impl Fn(Kind) -> bool,
-    unsupported: impl Fn(&ResourceRef) -> Failure,
-) -> Result<Vec<ResourceRef>, Failure> {
+    unsupported: impl Fn(&Object) -> Failure,
+) -> Result<(Vec<Object>, Vec<Failure>), Failure> {
     let mut failures = Vec::new();
     let query = Query {
         resource: &targets.resource,
@@ -47,17 +45,10 @@ async fn select_targets(
         all: true,
         ..Query::default()
     };
-    let selected = selection::select(context, query, &mut failures).await?;
-    let resources: Vec<ResourceRef> = selected.into_iter().map(|selected| selected.resource).collect();
-    failures.extend(resources.iter().filter(|resource| !is_supported(resource.kind)).map(unsupported));
-    Failure::all(failures)?;
-    if resources.is_empty() {
+    let mut objects = selection::live(context, query, &mut failures).await?;
+    failures.extend(objects.extract_if(.., |object| !is_supported(object.kind())).map(|object| unsupported(&object)));
+    if objects.is_empty() && failures.is_empty() {
         line_error(&format!("No resources found in {} namespace.", context.namespace));
     }
-    Ok(resources)
-}
-
-async fn deployment(context: &Context, resource: &ResourceRef) -> Result<Deployment, Failure> {
-    let api: Api<Deployment> = Api::new(context.client.clone(), &resource.namespace);
-    Ok(api.get(&resource.name).await?)
+    Ok((objects, failures))
 }

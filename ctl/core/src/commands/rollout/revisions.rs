@@ -14,7 +14,6 @@ use squall_collections::Order;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::named;
-use crate::selection;
 
 /// A workload that keeps a revision history.
 pub struct Workload {
@@ -39,17 +38,9 @@ pub struct Revision {
     pub object: Object,
 }
 
-impl Revision {
-    /// Returns the kind of the object that stores the revision, as a JSON field name.
-    pub fn stored_in(&self) -> &'static str {
-        if matches!(self.object, Object::ReplicaSet(_)) { "replicaSet" } else { "controllerRevision" }
-    }
-}
-
 impl Workload {
-    /// Reads a workload and its revisions.
-    pub async fn read(context: &Context, resource: &ResourceRef) -> Result<Self, Failure> {
-        let object = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
+    /// Reads the revisions of a workload.
+    pub async fn read(context: &Context, object: Object) -> Result<Self, Failure> {
         let (template, revisions) = match &object {
             Object::Deployment(deployment) => {
                 (deployment.spec.template.clone(), deployment_revisions(context, deployment).await?)

@@ -5,9 +5,9 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use serde_json::json;
-use squall_api::Kind;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::revision::REVISION;
+use squall_api::{Kind, Object};
 use squall_client::{Event, ResourceRef, Selection, Watch};
 use squall_cluster::own_name;
 use squall_platform::is_simulated;
@@ -20,18 +20,26 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::has_revisions;
 use crate::output::{interrupted, is_broken, line, line_error};
+use crate::selection;
+
+const EXIT_INTERRUPTED: u8 = 130;
 
 /// Waits for rollouts to finish.
 pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failure> {
     let format = OutputFormat::parse(args.output.as_deref())?;
-    let unsupported = |resource: &ResourceRef| {
-        Failure::error(format!("no status viewer has been implemented for {}", resource.kind.info().kind))
+    if args.revision < 0 {
+        return Err(Failure::error(format!("revision must be a positive integer: {}", args.revision)));
+    }
+    let unsupported = |object: &Object| {
+        Failure::error(format!("no status viewer has been implemented for {}", object.kind().info().kind))
     };
-    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
+    let (objects, mut failures) = select_targets(context, &args.targets, has_revisions, unsupported).await?;
+    for object in objects {
+        let resource = selection::reference(&object);
         let limit = args.timeout.filter(|limit| !limit.is_zero()).unwrap_or(Duration::MAX);
         let follow = async {
-            match resource.kind {
-                Kind::Deployment => follow(context, &resource, &args, format).await,
+            match &object {
+                Object::Deployment(first) => follow(context, &resource, first, &args, format).await,
                 // As in Kubernetes, StatefulSets and DaemonSets have no progress deadline, so only `--timeout` ends the
                 // wait early.
                 _ => workload::follow(context, &resource, args.watch, format).await.map(|()| None),
@@ -42,17 +50,22 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
         let failure = match tokio::time::timeout(limit, follow).await {
             Ok(Ok(None)) => continue,
             Ok(Ok(Some(failure))) => failure,
-            Ok(Err(failure)) => return Err(failure),
+            Ok(Err(failure)) if failure.code() == EXIT_INTERRUPTED => return Err(failure),
+            Ok(Err(failure)) => {
+                failures.push(failure);
+                continue;
+            }
             Err(_) => Failure::error("timed out waiting for the condition"),
         };
         if args.undo_on_failure {
             line_error(&failure.text());
-            undo::undo(context, &resource, 0, DryRun::None).await?;
-            return Err(Failure::silent());
+            let live = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
+            undo::undo(context, live, 0, DryRun::None).await?;
+            return Failure::all(failures).and(Err(Failure::silent()));
         }
-        return Err(failure.with_hint(hint(&resource)));
+        failures.push(failure.with_hint(hint(&resource)));
     }
-    Ok(())
+    Failure::all(failures)
 }
 
 /// Returns a hint to run `why` after a failed rollout.
@@ -67,12 +80,12 @@ fn hint(resource: &ResourceRef) -> String {
 async fn follow(
     context: &Context,
     resource: &ResourceRef,
+    first: &Deployment,
     args: &RolloutStatusArgs,
     format: OutputFormat,
 ) -> Result<Option<Failure>, Failure> {
-    let first = super::deployment(context, resource).await?;
     if !args.watch {
-        return Ok(match report(&first, args.revision, format)? {
+        return Ok(match report(first, args.revision, format)? {
             RolloutState::Failed(failure) => Some(failure),
             RolloutState::Running | RolloutState::Done => None,
         });
@@ -84,7 +97,7 @@ async fn follow(
     // Draw the live view only for text output on a terminal.
     let live = !is_simulated() && std::io::stdout().is_terminal() && format == OutputFormat::Text;
     let mut sets = live.then(|| Watch::new(context.client.clone(), selection(Kind::ReplicaSet, String::new())));
-    let mut view = View::new(&first);
+    let mut view = View::new(first);
     let mut exists = false;
     loop {
         let event = tokio::select! {
@@ -96,7 +109,7 @@ async fn follow(
                 }
                 continue;
             }
-            () = interrupted() => return Err(Failure::silent().with_code(130)),
+            () = interrupted() => return Err(Failure::silent().with_code(EXIT_INTERRUPTED)),
         };
         match event {
             Event::Applied(object, _) => {

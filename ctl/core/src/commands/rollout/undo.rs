@@ -7,7 +7,6 @@ use squall_api::apps::v1::Deployment;
 use squall_api::core::v1::PodTemplateSpec;
 use squall_api::revision::{self, OWN_ANNOTATIONS};
 use squall_api::{Object, manifest, patch};
-use squall_client::ResourceRef;
 use squall_cluster::own_name;
 use squall_collections::CollectMap;
 
@@ -21,33 +20,32 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::modify::{has_revisions, write_options};
 use crate::output::{Changes, line_error, named, text};
+use crate::selection;
 
 /// Restores the template of an earlier revision.
 pub async fn run(context: &Context, args: RolloutUndoArgs) -> Result<(), Failure> {
-    let unsupported = |resource: &ResourceRef| {
-        Failure::error(format!("no rollbacker has been implemented for {:?}", resource.kind.info().kind))
+    let unsupported = |object: &Object| {
+        Failure::error(format!("no rollbacker has been implemented for {:?}", object.kind().info().kind))
     };
-    let mut failures = Vec::new();
-    for resource in select_targets(context, &args.targets, has_revisions, unsupported).await? {
-        if let Err(failure) = undo(context, &resource, args.to_revision, args.dry_run).await {
-            failures.push(failure);
-        }
+    let (objects, mut failures) = select_targets(context, &args.targets, has_revisions, unsupported).await?;
+    for object in objects {
+        failures.extend(undo(context, object, args.to_revision, args.dry_run).await.err());
     }
     Failure::all(failures)
 }
 
 /// Rolls back one workload. Revision 0 means the previous revision.
-pub async fn undo(context: &Context, resource: &ResourceRef, to_revision: i64, dry_run: DryRun) -> Result<(), Failure> {
+pub async fn undo(context: &Context, object: Object, to_revision: i64, dry_run: DryRun) -> Result<(), Failure> {
     let changes = Changes::new(None, dry_run)?;
-    let workload = Workload::read(context, resource).await?;
-    let name = named(&workload.object);
-    if matches!(&workload.object, Object::Deployment(deployment) if deployment.spec.paused) {
+    let (name, resource) = (named(&object), &selection::reference(&object));
+    let workload = Workload::read(context, object).await?;
+    let revision = find_revision(&workload, to_revision)?;
+    if dry_run != DryRun::Client && matches!(&workload.object, Object::Deployment(it) if it.spec.paused) {
         return Err(Failure::error(format!(
             "you cannot rollback a paused deployment; resume it first with '{} rollout resume' and try again",
             own_name()
         )));
     }
-    let revision = find_revision(&workload, to_revision)?;
     let template = revision::without_hash(&revision.template);
     if template == workload.template {
         changes

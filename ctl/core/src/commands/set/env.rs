@@ -3,15 +3,14 @@
 use serde_json::json;
 use squall_api::core::v1::{Container, EnvVar, PodSpec};
 use squall_api::{Kind, Object, names};
-use squall_client::ResourceRef;
 
-use super::{NO_RESOURCES, update_each};
+use super::{containers, query, update_each, workloads};
 use crate::cli::SetEnvArgs;
-use crate::commands::change_cause::{Cause, record_change};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::{OnExisting, change_pod_spec};
-use crate::output::{escaped, line, line_error};
+use crate::manifests;
+use crate::modify::change_pod_spec;
+use crate::output::{line, line_error};
 use crate::selection::{self, Query};
 
 /// The requested changes to the environment.
@@ -24,33 +23,45 @@ pub async fn run(context: &Context, args: SetEnvArgs) -> Result<(), Failure> {
     let is_variable = |arg: &&String| arg.contains('=') || arg.ends_with('-');
     let (variables, resource): (Vec<&String>, Vec<&String>) = args.set.args.iter().partition(is_variable);
     let resource: Vec<String> = resource.into_iter().cloned().collect();
-    if resource.is_empty() && args.set.files.filename.is_empty() {
-        return Err(Failure::error(NO_RESOURCES));
+    let query = query(&args.set, &resource)?;
+    let given: Vec<&String> = args.env.iter().chain(variables).collect();
+    let reads_stdin = given.iter().any(|arg| *arg == "-");
+    let refusals = [
+        (args.list && args.set.change.output.is_some(), "--list and --output may not be specified together"),
+        (!args.keys.is_empty() && args.from.is_none(), "--keys needs a configmap or secret in --from"),
+        (given.is_empty() && args.from.is_none() && !args.list, "at least one environment variable must be provided"),
+        (
+            reads_stdin && args.set.files.filename.iter().any(|path| path.as_os_str() == "-"),
+            "standard input cannot be used for multiple arguments",
+        ),
+    ];
+    if let Some((_, message)) = refusals.iter().find(|(applies, _)| *applies) {
+        return Err(Failure::error(message));
     }
-    let mut update = parse_update(&args.env.iter().chain(variables).collect::<Vec<_>>())?;
+    let mut update = parse_update(&given)?;
     if let Some(from) = &args.from {
         update.set.extend(variables_from(context, from, &args).await?);
     }
+    update.set.iter_mut().for_each(|variable| variable.name.insert_str(0, &args.prefix));
     if args.list {
-        return list(context, &args, &resource).await;
+        return list(context, &args, query, &update).await;
     }
-    if update.set.is_empty() && update.remove.is_empty() {
-        return Err(Failure::error("at least one environment variable must be provided"));
-    }
-    let cause = Cause::of(args.set.change.record);
-    update_each(context, &args.set, &resource, "env updated", |object| {
-        if change_pod_spec(object, |spec| apply(spec, &args, &update))? {
-            record_change(object, cause);
-        }
-        Ok(())
-    })
-    .await
+    let change = |spec: &mut PodSpec| selected(spec, &args).into_iter().try_for_each(|it| apply(it, &args, &update));
+    Failure::all(update_each(context, &args.set, query, "env updated", change).await?)
 }
 
 fn parse_update(args: &[&String]) -> Result<EnvUpdate, Failure> {
     let mut update = EnvUpdate { set: Vec::new(), remove: Vec::new() };
     for arg in args {
         match (arg.split_once('='), arg.strip_suffix('-')) {
+            (None, Some("")) => {
+                // As in kubectl, a comment may start anywhere in a line, and other lines are skipped.
+                for (name, value) in
+                    manifests::read_stdin()?.lines().filter_map(|it| it.split('#').next()?.split_once('='))
+                {
+                    update.set.push(variable(name, |variable| value.clone_into(&mut variable.value)));
+                }
+            }
             (Some((name, value)), _) => {
                 if let Some(problem) = names::environment_variable(name).first() {
                     return Err(Failure::error(format!("{name:?} is not a valid key name: {problem}")));
@@ -81,8 +92,7 @@ async fn variables_from(context: &Context, from: &str, args: &SetEnvArgs) -> Res
         .split_once('/')
         .and_then(|(kind, name)| Some((Kind::from_user_name(kind)?, name)))
         .ok_or_else(unsupported)?;
-    let resource = ResourceRef::object(kind, &context.namespace, name);
-    let object = selection::get(&context.client, kind, &resource.namespace, name).await?;
+    let object = selection::get(&context.client, kind, &context.namespace, name).await?;
     let keys: Vec<&String> = match &object {
         Object::ConfigMap(map) => map.data.keys().collect(),
         Object::Secret(secret) => secret.data.keys().collect(),
@@ -98,69 +108,58 @@ async fn variables_from(context: &Context, from: &str, args: &SetEnvArgs) -> Res
         if env_name != **key {
             line_error(&format!("Warning: key {key} transferred to {env_name}"));
         }
-        variable(&format!("{}{env_name}", args.prefix), |variable| {
+        variable(&env_name, |variable| {
             variable.value_from = serde_json::from_value(source).ok();
         })
     });
     Ok(variables.collect())
 }
 
-fn is_selected_container(container: &Container, args: &SetEnvArgs) -> bool {
-    args.containers == "*" || args.containers == container.name
+fn selected<'a>(spec: &'a mut PodSpec, args: &SetEnvArgs) -> Vec<&'a mut Container> {
+    let found = containers(spec, &args.containers);
+    if found.is_empty() {
+        line_error(&format!("Warning: an object does not have any containers matching {:?}", args.containers));
+    }
+    found
 }
 
-fn apply(spec: &mut PodSpec, args: &SetEnvArgs, update: &EnvUpdate) -> Result<(), Failure> {
-    let mut found = false;
-    for container in spec
-        .init_containers
-        .iter_mut()
-        .chain(&mut spec.containers)
-        .filter(|container| is_selected_container(container, args))
-    {
-        found = true;
-        container.env.retain(|variable| !update.remove.contains(&variable.name));
-        for new in &update.set {
-            match container.env.iter_mut().find(|known| known.name == new.name) {
-                Some(known) if OnExisting::of(args.overwrite) == OnExisting::Fail && known != new => {
-                    let text =
-                        format!("'{}' already has a value ({}), and --overwrite is false", known.name, known.value);
-                    return Err(Failure::error(text));
-                }
-                Some(known) => known.clone_from(new),
-                None => container.env.push(new.clone()),
-            }
+fn apply(container: &mut Container, args: &SetEnvArgs, update: &EnvUpdate) -> Result<(), Failure> {
+    let is_overwritten =
+        |known: &&EnvVar| update.set.iter().any(|new| new.name == known.name && new.value != known.value);
+    if let Some(EnvVar { name, value, .. }) = container.env.iter().find(is_overwritten).filter(|_| !args.overwrite) {
+        return Err(Failure::error(format!("'{name}' already has a value ({value}), and --overwrite is false")));
+    }
+    // As in kubectl, the first of several values for a name wins.
+    let new_value = |name: &str| update.set.iter().find(|new| new.name == name);
+    for new in &update.set {
+        if container.env.iter().all(|known| known.name != new.name) {
+            container.env.push(new.clone());
         }
     }
-    if found { Ok(()) } else { Err(Failure::error(format!("unable to find container named {:?}", args.containers))) }
+    container.env.retain(|variable| !update.remove.contains(&variable.name));
+    for known in &mut container.env {
+        if let Some(new) = new_value(&known.name) {
+            known.clone_from(new);
+        }
+    }
+    Ok(())
 }
 
-async fn list(context: &Context, args: &SetEnvArgs, resource: &[String]) -> Result<(), Failure> {
-    let mut failures = Vec::new();
-    let set = &args.set;
-    let query = Query {
-        resource,
-        files: Some(&set.files),
-        selector: set.selector.as_deref(),
-        all: set.all,
-        ..Query::default()
-    };
-    let selected = selection::select(context, query, &mut failures).await?;
-    for mut object in selection::fetch_selected(context, selected, &mut failures).await? {
+/// Lists the variables as they would be after the update. It skips objects without containers, and writes nothing.
+async fn list(context: &Context, args: &SetEnvArgs, query: Query<'_>, update: &EnvUpdate) -> Result<(), Failure> {
+    for mut object in workloads(context, query).await? {
         let title = format!("{} {}", object.kind().info().kind, object.meta().name);
-        change_pod_spec(&mut object, |spec| {
-            for container in spec
-                .init_containers
-                .iter()
-                .chain(&spec.containers)
-                .filter(|container| is_selected_container(container, args))
-            {
-                line(&escaped(&format!("# {title}, container {}", container.name)));
-                container.env.iter().for_each(|variable| line(&escaped(&format_variable(variable))));
+        let listed = change_pod_spec(&mut object, |spec| {
+            for container in selected(spec, args) {
+                apply(container, args, update)?;
+                line(&format!("# {title}, container {}", container.name));
+                container.env.iter().for_each(|variable| line(&format_variable(variable)));
             }
             Ok(())
-        })?;
+        });
+        listed.err().iter().for_each(|failure| line_error(&failure.text()));
     }
-    Failure::all(failures)
+    Ok(())
 }
 
 fn format_variable(variable: &EnvVar) -> String {
@@ -172,10 +171,9 @@ fn format_variable(variable: &EnvVar) -> String {
     if let Some(key) = &source.secret_key_ref {
         return format!("# {name} from secret {}, key {}", key.local_object_reference.name, key.key);
     }
-    let field = source.field_ref.as_ref().map_or("", |field| &field.field_path);
-    if field.is_empty() {
-        format!("# {name} from a resource of the container")
-    } else {
-        format!("# {name} from field path {field}")
+    if let Some(field) = &source.resource_field_ref {
+        let separator = if field.container_name.is_empty() { "" } else { "/" };
+        return format!("# {name} from resource field {}{separator}{}", field.container_name, field.resource);
     }
+    format!("# {name} from field path {}", source.field_ref.as_ref().map_or("", |field| &field.field_path))
 }

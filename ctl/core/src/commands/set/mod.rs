@@ -3,6 +3,8 @@
 mod env;
 mod resources;
 
+use std::collections::BTreeSet;
+
 use squall_api::Object;
 use squall_api::core::v1::{Container, PodSpec};
 
@@ -29,21 +31,27 @@ pub async fn run(context: &Context, command: SetCommand) -> Result<(), Failure> 
 async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
     let (images, resource): (Vec<String>, Vec<String>) = args.args.iter().cloned().partition(|arg| arg.contains('='));
     let images: Vec<(&str, &str)> = images.iter().filter_map(|arg| arg.split_once('=')).collect();
-    if resource.is_empty() && args.files.filename.is_empty() {
-        return Err(Failure::error(NO_RESOURCES));
-    }
+    let query = query(&args, &resource)?;
     if images.is_empty() {
         return Err(Failure::error("at least one image update is required"));
     }
+    if images.iter().any(|(name, _)| *name == "*") && images.iter().any(|(name, _)| *name != "*") {
+        return Err(Failure::error("all containers are already specified by *, but another container is named"));
+    }
     images.iter().for_each(|(_, image)| warn_about_image(image));
-    let cause = Cause::of(args.change.record);
-    update_each(context, &args, &resource, "image updated", |object| {
-        if change_pod_spec(object, |spec| set_images(spec, &images))? {
-            record_change(object, cause);
+    // As in kubectl, a missing container does not keep the others from being updated.
+    let mut missing = BTreeSet::new();
+    let mut failures = update_each(context, &args, query, "image updated", |spec| {
+        for (name, image) in &images {
+            let selected = containers(spec, name);
+            missing.extend(selected.is_empty().then_some(*name));
+            selected.into_iter().for_each(|container| (*image).clone_into(&mut container.image));
         }
         Ok(())
     })
-    .await
+    .await?;
+    failures.extend(missing.into_iter().map(no_container));
+    Failure::all(failures)
 }
 
 /// Warns if an image name looks misspelled. This is only a warning, because an image with that name may exist or be
@@ -58,66 +66,83 @@ async fn selector(context: &Context, args: SetArgs) -> Result<(), Failure> {
     let Some((last, resource)) = args.args.split_last().filter(|(last, _)| last.contains('=')) else {
         return Err(Failure::error("one resource and one selector are required: TYPE NAME KEY=VALUE,..."));
     };
-    if resource.is_empty() && args.files.filename.is_empty() {
-        return Err(Failure::error(NO_RESOURCES));
-    }
-    let labels = labels(last)?;
-    update_each(context, &args, resource, "selector updated", |object| match object {
-        Object::Service(service) => {
-            if service.spec.selector != labels {
+    let (labels, changes) = (labels(&last.replace("==", "="))?, changes(&args)?);
+    let mut failures = Vec::new();
+    for live in selection::live(context, query(&args, resource)?, &mut failures).await? {
+        let change = |object: &mut Object| match object {
+            Object::Service(service) if service.spec.selector == labels => Ok(()),
+            Object::Service(service) => {
                 service.spec.selector.clone_from(&labels);
                 record_cause(object, Cause::of(args.change.record));
+                Ok(())
             }
-            Ok(())
-        }
-        other => {
-            Err(Failure::error(format!("setting a selector is only supported for Services, not for {}", named(other))))
-        }
-    })
-    .await
-}
-
-async fn update_each(
-    context: &Context,
-    args: &SetArgs,
-    resource: &[String],
-    outcome: &str,
-    change: impl Fn(&mut Object) -> Result<(), Failure>,
-) -> Result<(), Failure> {
-    warn_record_deprecated(Cause::of(args.change.record));
-    let changes = Changes::of(&args.change)?;
-    let mut failures = Vec::new();
-    let query = Query {
-        resource,
-        files: Some(&args.files),
-        selector: args.selector.as_deref(),
-        all: args.all,
-        ..Query::default()
-    };
-    for selected in selection::select(context, query, &mut failures).await? {
-        let field_manager = args.change.field_manager.as_deref();
-        match modify(context, &selected.resource, changes.dry_run, field_manager, &change).await {
-            Ok(Some(object)) => changes.report(&object, outcome)?,
-            // kubectl prints nothing when there is no change.
-            Ok(None) => {}
-            Err(failure) => failures.push(failure),
-        }
+            _ => Err(Failure::error(format!(
+                "setting a selector is only supported for Services, not for {}",
+                named(object)
+            ))),
+        };
+        let stored = modify(context, live.clone(), changes.dry_run, args.change.field_manager.as_deref(), change).await;
+        failures.extend(stored.and_then(|it| changes.report(&it.unwrap_or(live), "selector updated")).err());
     }
     Failure::all(failures)
 }
 
-/// Sets the images of the named containers.
-fn set_images(spec: &mut PodSpec, images: &[(&str, &str)]) -> Result<(), Failure> {
-    for (name, image) in images {
-        let is_selected = |container: &&mut Container| *name == "*" || container.name == *name;
-        let mut found = false;
-        for container in spec.init_containers.iter_mut().chain(&mut spec.containers).filter(is_selected) {
-            (*image).clone_into(&mut container.image);
-            found = true;
-        }
-        if !found {
-            return Err(Failure::error(format!("unable to find container named {name:?}")));
-        }
+fn query<'a>(args: &'a SetArgs, resource: &'a [String]) -> Result<Query<'a>, Failure> {
+    if resource.is_empty() && args.files.filename.is_empty() {
+        return Err(Failure::error(NO_RESOURCES));
     }
-    Ok(())
+    let selector = args.selector.as_deref();
+    Query { resource, files: Some(&args.files), selector, all: args.all, ..Query::default() }.unambiguous()
+}
+
+fn changes(args: &SetArgs) -> Result<Changes, Failure> {
+    warn_record_deprecated(Cause::of(args.change.record));
+    Changes::of(&args.change)
+}
+
+/// Fetches the selected objects. As in kubectl, nothing is changed if one is missing or is a custom resource.
+async fn workloads(context: &Context, query: Query<'_>) -> Result<Vec<Object>, Failure> {
+    let mut failures = Vec::new();
+    let objects = selection::live(context, query, &mut failures).await?;
+    let custom = objects.iter().filter(|object| object.kind().is_custom());
+    failures.extend(custom.map(|object| Failure::error(format!("{} has no containers", named(object)))));
+    Failure::all(failures).map(|()| objects)
+}
+
+/// Changes the pod spec of each object, and returns the failures of single objects.
+async fn update_each(
+    context: &Context,
+    args: &SetArgs,
+    query: Query<'_>,
+    outcome: &str,
+    mut change: impl FnMut(&mut PodSpec) -> Result<(), Failure>,
+) -> Result<Vec<Failure>, Failure> {
+    let changes = changes(args)?;
+    let mut failures = Vec::new();
+    for live in workloads(context, query).await? {
+        let stored = modify(context, live, changes.dry_run, args.change.field_manager.as_deref(), |object| {
+            if change_pod_spec(object, &mut change)? {
+                record_change(object, Cause::of(args.change.record));
+            }
+            Ok(())
+        });
+        // kubectl prints nothing when there is no change.
+        failures.extend(stored.await.and_then(|it| it.map_or(Ok(()), |it| changes.report(&it, outcome))).err());
+    }
+    Ok(failures)
+}
+
+/// Returns the containers whose names match a pattern, and then the init containers that do.
+fn containers<'a>(spec: &'a mut PodSpec, pattern: &str) -> Vec<&'a mut Container> {
+    spec.containers.iter_mut().chain(&mut spec.init_containers).filter(|it| matches(&it.name, pattern)).collect()
+}
+
+/// As in kubectl, a pattern with `*` need not match from the start of the name.
+fn matches(name: &str, pattern: &str) -> bool {
+    let Some((head, end)) = pattern.rsplit_once('*') else { return name == pattern };
+    head.split('*').try_fold(name, |rest, part| Some(rest.split_once(part)?.1)).is_some_and(|rest| rest.ends_with(end))
+}
+
+fn no_container(name: &str) -> Failure {
+    Failure::error(format!("unable to find container named {name:?}"))
 }

@@ -1,28 +1,28 @@
 //! Selects the objects that a command works on: `TYPE`, `TYPE NAME...`, `TYPE/NAME...`, `TYPE,TYPE`.
 
+mod query;
+
 use std::collections::BTreeMap;
 
 use squall_api::labels::Selector;
 use squall_api::{Kind, Object};
 use squall_client::{Reason, ResourceRef};
 use squall_cluster::own_name;
+use squall_collections::Order;
 
-use crate::cli::{FileArgs, SelectArgs};
 use crate::context::Context;
 use crate::failure::{EXIT_USAGE, Failure};
 use crate::kinds::Kinds;
-use crate::manifests::{self, Depth};
 use crate::suggest;
 
 pub use crate::lookup::{Namespaces, get, namespace_of};
+pub use query::{Query, Selected, Source, fetch, fetch_selected, live, reference, select, select_required};
 
-/// The types that `squall get all` lists first, before the other types in the `all` category.
-const ALL: [Kind; 5] = [Kind::Pod, Kind::ReplicationController, Kind::Service, Kind::Deployment, Kind::ReplicaSet];
-
-/// Returns the types of `squall get all`.
+/// Returns the types of `squall get all`, in the order of discovery: by group, and then by name.
 fn all(known: &Kinds) -> Vec<Kind> {
-    let others = Kind::all_stored().filter(|kind| kind.info().in_all && !ALL.contains(kind));
-    ALL.into_iter().chain(others).chain(known.in_category("all")).collect()
+    let mut kinds = Vec::from_iter(Kind::all_stored().filter(|kind| kind.info().in_all));
+    kinds.order_by_key(|kind| (kind.info().group, kind.info().plural));
+    kinds.into_iter().chain(known.in_category("all")).collect()
 }
 
 /// One resource type, with optional object names.
@@ -69,12 +69,17 @@ fn parse_with(known: &Kinds, args: &[String]) -> Result<Vec<Target>, Failure> {
         return args.iter().map(|arg| parse_type_and_name(known, arg)).collect();
     }
     let mut targets: Vec<Target> = Vec::new();
-    for arg in first.split(',') {
+    let spellings: Vec<&str> = first.split(',').collect();
+    for (_, &arg) in spellings.iter().enumerate().filter(|(at, arg)| !spellings[..*at].contains(arg)) {
         let kinds = match arg {
             "all" => all(known),
             arg => vec![kind(known, arg)?],
         };
-        targets.extend(kinds.into_iter().map(|kind| Target { kind, names: rest.to_vec() }));
+        for target in kinds.into_iter().map(|kind| Target { kind, names: rest.to_vec() }) {
+            // Two spellings of a type are listed once, but each is an argument of its own if it has names.
+            let is_repeated = rest.is_empty() && targets.contains(&target);
+            targets.extend((!is_repeated).then_some(target));
+        }
     }
     Ok(targets)
 }
@@ -116,125 +121,6 @@ fn require_names(targets: Vec<Target>) -> Result<Vec<Target>, Failure> {
     Ok(targets)
 }
 
-/// A selection of objects by arguments, labels, fields or files.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Query<'a> {
-    pub resource: &'a [String],
-    pub files: Option<&'a FileArgs>,
-    pub selector: Option<&'a str>,
-    pub field_selector: Option<&'a str>,
-    /// Whether a type without a name selects all objects of that type.
-    pub all: bool,
-    pub all_namespaces: bool,
-}
-
-impl<'a> Query<'a> {
-    /// Builds a query from the selection and file flags.
-    pub fn of(select: &'a SelectArgs, files: &'a FileArgs) -> Self {
-        Self {
-            resource: &select.resource,
-            files: Some(files),
-            selector: select.selector.as_deref(),
-            field_selector: select.field_selector.as_deref(),
-            all: false,
-            all_namespaces: select.all_namespaces,
-        }
-    }
-}
-
-/// A selected object, and the file that defines it, if any.
-#[derive(Debug, Clone)]
-pub struct Selected {
-    pub resource: ResourceRef,
-    pub file: Option<String>,
-}
-
-/// Returns the selected objects, in the order of the arguments. A type without a name requires `--all` or a selector.
-pub async fn select(
-    context: &Context,
-    query: Query<'_>,
-    failures: &mut Vec<Failure>,
-) -> Result<Vec<Selected>, Failure> {
-    if let Some(files) = query.files.filter(|files| !files.filename.is_empty()) {
-        if !query.resource.is_empty() {
-            return Err(Failure::error(
-                "when paths, URLs, or stdin is provided as resource input, you may not specify resource arguments as \
-                 well",
-            ));
-        }
-        if query.field_selector.is_some() {
-            return Err(Failure::error("--field-selector cannot be used with -f"));
-        }
-        let depth = Depth::of(files.recursive);
-        let documents = manifests::read(context, &files.filename, depth, query.selector, failures).await?;
-        let selected = documents
-            .iter()
-            .map(|document| Selected { resource: document.object(), file: Some(document.file.clone()) });
-        return Ok(selected.collect());
-    }
-    let mut selected = Vec::new();
-    for target in parse(context, query.resource).await? {
-        let namespace = namespace_of(target.kind, context, Namespaces::of(query.all_namespaces));
-        let labelled = query.selector.is_some() || query.field_selector.is_some();
-        if !target.names.is_empty() {
-            if labelled {
-                return Err(Failure::error("name cannot be provided when a selector is specified"));
-            }
-            let reference = |name: &String| ResourceRef::object(target.kind, &namespace, name);
-            selected.extend(target.names.iter().map(|name| Selected { resource: reference(name), file: None }));
-            continue;
-        }
-        if !labelled && !query.all {
-            return Err(Failure::error("resource(s) were provided, but no name was specified"));
-        }
-        let objects = list(context, target.kind, &namespace, query.selector, query.field_selector).await?;
-        let reference =
-            |object: &Object| ResourceRef::object(target.kind, &object.meta().namespace, &object.meta().name);
-        selected.extend(objects.iter().map(|object| Selected { resource: reference(object), file: None }));
-    }
-    Ok(selected)
-}
-
-/// Like [`select`], but fails if nothing is selected. `command` is the command name to use in the error.
-pub async fn select_required(
-    context: &Context,
-    query: Query<'_>,
-    command: &str,
-    failures: &mut Vec<Failure>,
-) -> Result<Vec<Selected>, Failure> {
-    let selected = select(context, query, failures).await?;
-    if selected.is_empty() && failures.is_empty() {
-        return Err(Failure::error(format!("no objects passed to {command}")));
-    }
-    Ok(selected)
-}
-
-/// Fetches the selected objects. API errors, such as a missing object, are added to `failures`.
-pub async fn fetch_selected(
-    context: &Context,
-    selected: Vec<Selected>,
-    failures: &mut Vec<Failure>,
-) -> Result<Vec<Object>, Failure> {
-    fetch_all(context, selected.into_iter().map(|selected| selected.resource), failures).await
-}
-
-/// Fetches objects. API errors, like missing objects, are added to `failures`.
-async fn fetch_all(
-    context: &Context,
-    resources: impl Iterator<Item = ResourceRef>,
-    failures: &mut Vec<Failure>,
-) -> Result<Vec<Object>, Failure> {
-    let mut objects = Vec::new();
-    for resource in resources {
-        match get(&context.client, resource.kind, &resource.namespace, &resource.name).await {
-            Ok(object) => objects.push(context.with_printer_columns(object)),
-            Err(error) if matches!(error, squall_client::Error::Api(_)) => failures.push(error.into()),
-            Err(error) => return Err(error.into()),
-        }
-    }
-    Ok(objects)
-}
-
 /// Parses `app=kubia,tier=web`, which callers use either as labels or as a selector.
 pub fn labels(text: &str) -> Result<BTreeMap<String, String>, Failure> {
     Selector::parse(text).map_err(Failure::error)?;
@@ -251,25 +137,6 @@ pub fn nothing_found(context: &Context, targets: &[Target], namespaces: Namespac
         true => format!("No resources found in {} namespace.", context.namespace),
         false => "No resources found".to_owned(),
     }
-}
-
-/// Fetches the objects of a target. If the target has names, an API error for one name, such as NotFound, is added to
-/// `failures`.
-pub async fn fetch(
-    context: &Context,
-    target: &Target,
-    args: &SelectArgs,
-    failures: &mut Vec<Failure>,
-) -> Result<Vec<Object>, Failure> {
-    let namespace = namespace_of(target.kind, context, Namespaces::of(args.all_namespaces));
-    if target.names.is_empty() {
-        return list(context, target.kind, &namespace, args.selector.as_deref(), args.field_selector.as_deref()).await;
-    }
-    if args.selector.is_some() {
-        return Err(Failure::error("name cannot be provided when a selector is specified"));
-    }
-    fetch_all(context, target.names.iter().map(|name| ResourceRef::object(target.kind, &namespace, name)), failures)
-        .await
 }
 
 /// Lists the objects with these labels and fields.

@@ -1,0 +1,1 @@
+"""Compares `ctl` with kubectl on generated commands."""
