@@ -194,15 +194,13 @@ pub fn resource_value(
     let (cpu, memory) = downward.node;
     let amounts = if list == "limits" { &container.resources.limits } else { &container.resources.requests };
     let given = amounts.get(name).and_then(quantity::parse);
-    let Milli(amount) = match (given, list, name) {
+    let amount = match (given, list, name) {
         (Some(amount), _, _) => amount,
         (None, "limits", "cpu") => cpu,
         (None, "limits", "memory") => memory,
         _ => Milli(0),
     };
-    let divisor = quantity::parse(&selector.divisor).filter(|divisor| divisor.0 > 0).unwrap_or(Milli(1_000));
-    let rounded = amount.saturating_add(divisor.0.saturating_sub(1)).checked_div(divisor.0)?;
-    Some(rounded.to_string())
+    Some(quantity::divided(amount, &selector.divisor).to_string())
 }
 
 #[cfg(test)]

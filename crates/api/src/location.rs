@@ -45,6 +45,12 @@ impl SourceLocation {
         Self { pointer: format!("{}/items/{number}", self.pointer), ..self.clone() }
     }
 
+    /// If the document is an item of a `List`, returns the line on which that starts.
+    #[must_use]
+    pub fn list(&self) -> Option<u64> {
+        (!self.pointer.is_empty()).then_some(self.first_line)
+    }
+
     /// Returns the line of a field, given its JSON pointer in the document. For a missing field, returns the line of
     /// its nearest ancestor.
     #[must_use]

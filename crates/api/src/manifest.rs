@@ -70,11 +70,16 @@ pub fn footprint(text: &str) -> Result<Footprint, String> {
 /// Like [`documents`], for one of several files that are limited together. `used` is the footprint of the earlier
 /// files, and grows by that of this file.
 pub fn documents_within(text: &str, used: &mut Footprint) -> Result<Vec<Value>, String> {
+    Ok(located_documents_within(text, used)?.into_iter().map(|(value, _)| value).collect())
+}
+
+/// Like [`documents_within`], but also returns the location of each document in the file.
+pub fn located_documents_within(text: &str, used: &mut Footprint) -> Result<Vec<(Value, SourceLocation)>, String> {
     let own = footprint(text)?;
     own.check()?;
     *used = used.add(own);
     used.check().map_err(|problem| format!("together with the earlier files, {problem}"))?;
-    documents(text)
+    located_documents(text)
 }
 
 fn check_size(text: &str) -> Result<(), String> {

@@ -92,6 +92,12 @@ fn scaled_by_suffix(digits: i128, scale: i128, suffix: &str) -> Option<i128> {
     Some(ceil(digits.checked_mul(2i128.pow(two))?.checked_mul(10i128.pow(ten))?, scale))
 }
 
+/// Returns an amount in the unit of a `resourceFieldRef`, rounded up.
+#[must_use]
+pub fn divided(Milli(amount): Milli, divisor: &Quantity) -> i128 {
+    ceil(amount, parse(divisor).map(|divisor| divisor.0).filter(|divisor| *divisor > 0).unwrap_or(1_000))
+}
+
 fn ceil(value: i128, by: i128) -> i128 {
     value.saturating_add(by.saturating_sub(1)).checked_div(by).unwrap_or(value)
 }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use squall_api::labels::Selector;
 use squall_api::manifest::Footprint;
-use squall_api::{Kind, Object, manifest};
+use squall_api::{Kind, Object, decode, manifest};
 use squall_client::{Encoding, Manifest, ResourceRef, files};
 use squall_collections::CollectMap;
 use squall_objects::api_versions::{self, Unserved};
@@ -18,11 +18,15 @@ use crate::context::Context;
 use crate::download;
 use crate::failure::Failure;
 
+const STRICT: &str = "Strict";
+
 /// One document, with the namespace that it is meant for, and the file that contains it.
 #[derive(Debug, Clone)]
 pub struct Document {
     pub json: Value,
     pub file: String,
+    /// The first line of the `List` that it is an item of.
+    list: Option<u64>,
     pub kind: Kind,
     pub namespace: String,
 }
@@ -91,11 +95,11 @@ pub async fn read(
     let mut footprint = Footprint::default();
     for path in files_of(paths, depth)? {
         let (file, text) = read_file(&path).await?;
-        let values = manifest::documents_within(&text, &mut footprint)
+        let values = manifest::located_documents_within(&text, &mut footprint)
             .map_err(|problem| Failure::error(format!("error parsing {file}: {problem}")))?;
-        for json in values {
+        for (json, location) in values {
             match document(context, json, &file).await {
-                Ok(document) => documents.push(document),
+                Ok(document) => documents.push(Document { list: location.list(), ..document }),
                 Err(failure) => failures.push(failure),
             }
         }
@@ -126,11 +130,31 @@ pub async fn read_required(
     if args.filename.is_empty() {
         return Err(Failure::error("must specify -f: a file, a directory, a URL or - for standard input"));
     }
-    let documents = read(context, &args.filename, Depth::of(args.recursive), selector, failures).await?;
+    let mut documents = read(context, &args.filename, Depth::of(args.recursive), selector, failures).await?;
+    if validation(&args.validate)? == STRICT {
+        refuse_invalid_lists(&mut documents, failures);
+    }
     if documents.is_empty() && failures.is_empty() {
         return Err(Failure::error(format!("no objects passed to {command}")));
     }
     Ok(documents)
+}
+
+/// As in kubectl, a `List` with an unknown field is refused as a whole. The server checks all other documents.
+fn refuse_invalid_lists(documents: &mut Vec<Document>, failures: &mut Vec<Failure>) {
+    let mut invalid = BTreeSet::new();
+    for Document { json, file, list, kind, .. } in documents.iter().filter(|document| document.list.is_some()) {
+        if let Some(field) = decode::unknown_fields(*kind, json).first() {
+            let name = manifest::meta(json, "name");
+            failures.push(Failure::error(format!(
+                "error validating {file:?}: {} {name:?} has the unknown field {field:?}; if you choose to ignore these \
+                 errors, turn validation off with --validate=false",
+                kind.info().kind
+            )));
+            invalid.insert((file.clone(), *list));
+        }
+    }
+    documents.retain(|document| !invalid.contains(&(document.file.clone(), document.list)));
 }
 
 /// Decodes a manifest on the client, without applying defaults.
@@ -141,7 +165,7 @@ pub fn decode_locally(kind: Kind, json: Value) -> Result<Object, squall_client::
 /// Translates `--validate` to the value that the API uses.
 pub fn validation(text: &str) -> Result<&'static str, Failure> {
     match text {
-        "strict" | "true" => Ok("Strict"),
+        "strict" | "true" => Ok(STRICT),
         "warn" => Ok("Warn"),
         "ignore" | "false" => Ok("Ignore"),
         other => Err(Failure::error(format!("invalid - validate option {other:?}"))),
@@ -276,7 +300,7 @@ async fn document(context: &Context, mut json: Value, file: &str) -> Result<Docu
         metadata.remove("namespace");
         metadata.extend((!namespace.is_empty()).then(|| ("namespace".to_owned(), namespace.as_str().into())));
     }
-    Ok(Document { json, file: file.to_owned(), kind, namespace })
+    Ok(Document { json, file: file.to_owned(), list: None, kind, namespace })
 }
 
 /// Says what to do about a kind that the server does not have. kubectl always suggests that a CRD is missing.

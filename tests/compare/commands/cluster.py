@@ -77,7 +77,7 @@ class Cluster(Programs):
     def call(self, method: str, path: str, body: Json | None = None) -> Json:
         """Send a request that must succeed."""
         headers = {"Content-Type": CONTENT_TYPES.get(method, "application/json")}
-        self._connection.request(method.replace("APPLY", "PATCH"), path, body and json.dumps(body), headers)
+        self._connection.request(method.replace("APPLY", "PATCH"), path, json.dumps(body) if body else None, headers)
         response = self._connection.getresponse()
         text = response.read()
         if response.status >= HTTPStatus.BAD_REQUEST:

@@ -7,7 +7,7 @@ import os
 import subprocess
 import sys
 from contextlib import ExitStack
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from random import Random
 
@@ -45,7 +45,8 @@ def compare(args: argparse.Namespace, number: int) -> list[Verdict]:
                 is_clean = own.code != 0 and not own.has_written and not own.stdout
                 verdict = Verdict(REFUSED if is_clean else "are not refused", [], "" if is_clean else own.stderr + "\n")
             else:
-                verdict = judge(step, own, theirs.run(step, args.kubectl))
+                other = theirs.run(step, args.kubectl)
+                verdict = judge(step, *(replace(it, stdout="") if step.is_shared else it for it in (own, other)))
             if args.verbose:
                 print(f"{verdict.result}: {step}", own.stderr.partition("\n")[0], sep="  # ", file=sys.stderr)
             if verdict.report:

@@ -13,7 +13,7 @@ const VERSION: &str = "1.36";
 const MANUAL: &str = include_str!("../../../docs/reference/compatibility/kubectl.md");
 
 /// The commands of a deploy script, in which `k` is the client. `app NAME LABEL [REPLICAS]` prints a Deployment.
-const SCRIPT: [&str; 34] = [
+const SCRIPT: [&str; 43] = [
     "app web a | k apply -f - --wait=true --timeout=1m --overwrite=true --force",
     "app web b | k apply -f -",
     "app web b | k apply -f - --force --dry-run=server",
@@ -46,6 +46,15 @@ const SCRIPT: [&str; 34] = [
     "k delete cm none --ignore-not-found=true && k delete cm none --ignore-not-found=false",
     "for verb in restart pause resume status; do k rollout $verb deploy -l app=none 2>&1; done",
     "k scale deploy -l app=none --replicas=1 2>&1",
+    "k delete deploy -l ''; echo $?; k get deploy -o name",
+    "k get pods -l app=none -o 'jsonpath={.items[0].metadata.name}'",
+    "app four a | k apply -f - && app four a 1 | k apply -f - --server-side && k rollout status deploy/four --revision=-1",
+    "printf 'A=1\\n# a note\\nB=two words\\n' | k set env deploy/four -e - && k set env deploy/four --list",
+    "k rollout status deploy/four >/dev/null && k rollout history deploy/four -o 'jsonpath={.kind} '",
+    "k rollout pause deploy/four && k rollout undo deploy/four --dry-run=client >/dev/null",
+    "k wait --for=create deploy -l app=late --timeout=1m & k get ns >/dev/null; app late late | k apply -f - >saved; wait $!",
+    "{ app five e; app six e; } | k create -f - --dry-run=client -o yaml | k apply -f -",
+    "k apply -f - <<<$CRD && k wait --for=condition=Established crd --all && for size in 1 2; do widget $size | k apply -f -; done",
     "k patch -f /dev/null -p '{}' 2>&1",
     "cp $KUBECONFIG c; export KUBECONFIG=c; k config set-context --current --cluster=a --user=b 2>&1; grep -E '(cluster|user): .$' c",
 ];
@@ -54,6 +63,10 @@ const FUNCTIONS: &str = r#"
 set +o pipefail
 uid() { k get deploy web -o 'jsonpath={.metadata.uid}'; }
 save() { k get deploy -o yaml --show-managed-fields >saved; }
+CRD='{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": {"name": "widgets.example.com"},
+  "spec": {"group": "example.com", "scope": "Namespaced", "names": {"plural": "widgets", "kind": "Widget"},
+  "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object"}}}]}}'
+widget() { echo "{apiVersion: example.com/v1, kind: Widget, metadata: {name: one, labels: {size: s$1}}}"; }
 app() { echo "---
 apiVersion: apps/v1
 kind: Deployment

@@ -8,6 +8,7 @@ use squall_proto::resource::Quantity;
 
 use super::layout::{Layout, format_time};
 use super::probe;
+use crate::quantity;
 use crate::table::or_none;
 
 /// Describes the containers. `indent` is the indentation of the heading. It is empty for a pod, and is two spaces for a
@@ -55,7 +56,7 @@ fn describe_one(layout: &mut Layout, container: &Container, status: Option<&Cont
             layout.field(&format!("    {label}"), probe::text(configured));
         }
     }
-    describe_environment(layout, &container.env);
+    describe_environment(layout, container);
     describe_mounts(layout, container);
 }
 
@@ -113,22 +114,29 @@ fn describe_amounts(layout: &mut Layout, label: &str, amounts: &BTreeMap<String,
     }
 }
 
-fn describe_environment(layout: &mut Layout, variables: &[EnvVar]) {
+fn describe_environment(layout: &mut Layout, container: &Container) {
+    let variables = &container.env;
     layout.line(if variables.is_empty() { "    Environment:\t<none>" } else { "    Environment:" });
     for variable in variables {
-        let lines: Vec<String> = variable_text(variable).split('\n').map(str::to_owned).collect();
+        let lines: Vec<String> = variable_text(variable, container).split('\n').map(str::to_owned).collect();
         layout.list(&format!("      {}", variable.name), &lines);
     }
 }
 
-fn variable_text(variable: &EnvVar) -> String {
+fn variable_text(variable: &EnvVar, container: &Container) -> String {
     let Some(from) = &variable.value_from else { return variable.value.clone() };
     let optional = |optional: Option<bool>| optional.unwrap_or(false);
     if let Some(field) = &from.field_ref {
         return format!(" ({}:{})", field.api_version, field.field_path);
     }
     if let Some(field) = &from.resource_field_ref {
-        return format!(" ({})", field.resource);
+        let (list, name) = field.resource.split_once('.').unwrap_or_default();
+        let amounts = if list == "limits" { &container.resources.limits } else { &container.resources.requests };
+        let value = amounts.get(name).and_then(quantity::parse).map_or(0, |it| quantity::divided(it, &field.divisor));
+        return match (value, field.resource.as_str()) {
+            (0, "limits.cpu" | "limits.memory") => format!("node allocatable ({})", field.resource),
+            _ => format!("{value} ({})", field.resource),
+        };
     }
     if let Some(secret) = &from.secret_key_ref {
         let name = &secret.local_object_reference.name;

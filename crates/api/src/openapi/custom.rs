@@ -32,7 +32,14 @@ pub fn document(kinds: &[Custom<'_>]) -> Value {
         paths.extend(kind.paths());
         schemas.extend(kind.schemas());
     }
-    v3::build(paths, schemas)
+    let mut document = v3::build(paths, schemas);
+    // kubectl sends a strategic merge patch wherever the document allows one, but custom resources refuse it.
+    for path in document["paths"].as_object_mut().into_iter().flat_map(Map::values_mut) {
+        if let Some(types) = path.pointer_mut("/patch/requestBody/content").and_then(Value::as_object_mut) {
+            types.remove(crate::patch::STRATEGIC);
+        }
+    }
+    document
 }
 
 /// Returns whether every document needs `message`. That is true for the metadata, options, status and scale messages.

@@ -83,7 +83,9 @@ fn print_tables(
     options: &TableOptions,
     mut groups: Vec<(Kind, Vec<Object>)>,
 ) -> Result<(), Failure> {
-    groups.iter_mut().try_for_each(|(_, objects)| sorting::sort(objects, args.sort_by.as_deref()))?;
+    for (_, objects) in groups.iter_mut().filter(|(_, objects)| objects.len() > 1) {
+        sorting::sort(objects, args.sort_by.as_deref())?;
+    }
     groups.retain(|(_, objects)| !objects.is_empty());
     // Adjacent groups of the same kind share a table.
     groups.dedup_by(|next, previous| {

@@ -111,15 +111,20 @@ async fn put(
     cause: Cause,
     options: squall_client::WriteOptions,
 ) -> Result<Object, Error> {
-    let live = selection::get(&context.client, document.kind, &document.namespace, document.name()).await?;
-    if makes_revision(&live, &document.json) {
-        record_change_in_manifest(document.kind, &mut document.json, cause);
-    } else {
-        preserve_change_annotation(document, &live, cause);
-    }
-    // The server takes no update of a custom resource without a version.
-    if document.kind.is_custom() && manifest::meta(&document.json, "resourceVersion").is_empty() {
-        document.json["metadata"]["resourceVersion"] = live.meta().resource_version.as_str().into();
+    match selection::get(&context.client, document.kind, &document.namespace, document.name()).await {
+        Ok(live) => {
+            match makes_revision(&live, &document.json) {
+                true => record_change_in_manifest(document.kind, &mut document.json, cause),
+                false => preserve_change_annotation(document, &live, cause),
+            }
+            // The server takes no update of a custom resource without a version.
+            if document.kind.is_custom() && manifest::meta(&document.json, "resourceVersion").is_empty() {
+                document.json["metadata"]["resourceVersion"] = live.meta().resource_version.as_str().into();
+            }
+        }
+        // An update creates an object of some kinds, such as a Service.
+        Err(error) if error.is_not_found() => {}
+        Err(error) => return Err(error),
     }
     let reply = context.client.update(&document.object(), document.manifest(), options).await?;
     warnings(&reply.warnings);

@@ -68,6 +68,10 @@ pub async fn run(
     {
         return record_untriggered(&state, &step);
     }
+    if tap.as_ref().is_some_and(Tap::has_hit_component) && !step.fault.is_on_client() {
+        // Otherwise chance would decide which of a program's last writes come before the fault. Each is a step itself.
+        drop(tokio::time::timeout(MAX_SUSPENSION, state.commands.wait_for_confined()).await);
+    }
     let injection = {
         let mut injecting = pin!(inject(&state, &step));
         let in_time = tokio::time::timeout(MAX_SUSPENSION, &mut injecting).await;

@@ -123,6 +123,12 @@ impl Tap {
         first_wait.cancelled().await;
     }
 
+    /// Returns whether the active fault first took effect on a component of the cluster.
+    #[must_use]
+    pub fn has_hit_component(&self) -> bool {
+        self.shared.lock().rule.as_ref().is_some_and(FaultRule::has_hit_component)
+    }
+
     /// Returns how often the active fault has taken effect.
     #[must_use]
     pub fn hits(&self) -> usize {

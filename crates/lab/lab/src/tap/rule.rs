@@ -114,6 +114,8 @@ pub struct FaultRule {
     writes: AppliedWrites,
     hits: usize,
     first_hit: String,
+    /// Whether the first hit was a request of one of the cluster's own components.
+    has_hit_component: bool,
 }
 
 impl FaultRule {
@@ -121,13 +123,19 @@ impl FaultRule {
     #[must_use]
     pub fn new(action: Action, target: Target) -> Self {
         let (events, pending_responses, writes, first_hit) = Default::default();
-        Self { action, target, counted: 0, events, since: None, pending_responses, writes, hits: 0, first_hit }
+        let (counted, since, hits, has_hit_component) = (0, None, 0, false);
+        Self { action, target, counted, events, since, pending_responses, writes, hits, first_hit, has_hit_component }
     }
 
     /// Returns how often the fault took effect, and a description of the first time.
     #[must_use]
     pub fn hits(&self) -> (usize, &str) {
         (self.hits, &self.first_hit)
+    }
+
+    /// Returns whether the fault first took effect on a component of the cluster, and not on a client.
+    pub(super) const fn has_hit_component(&self) -> bool {
+        self.has_hit_component
     }
 
     /// Returns whether the rule depends on the current revision of the store.
@@ -167,6 +175,7 @@ impl FaultRule {
             self.hits = self.hits.saturating_add(1);
             if self.first_hit.is_empty() {
                 self.first_hit = format!("{position} by {}", call.user);
+                self.has_hit_component = is_component(call);
             }
         }
         decision
@@ -241,7 +250,7 @@ impl FaultRule {
         let is_suspended = match self.hits {
             0 => self.is_at_write(step),
             // The fault that is injected meanwhile may have to write, as the admin.
-            _ => self.action == Action::Suspend && step.stage() == Stage::Asked && call.user.starts_with("system:"),
+            _ => self.action == Action::Suspend && step.stage() == Stage::Asked && is_component(call),
         };
         if is_suspended { Decision::Wait(Until::Healed) } else { PASS }
     }
@@ -292,6 +301,10 @@ impl FaultRule {
     fn end_watch(&self) -> Decision {
         Decision::Reply(Some(if self.action == Action::Expire { Verdict::Answer(GONE) } else { Verdict::Lose(true) }))
     }
+}
+
+fn is_component(call: &Call) -> bool {
+    call.user.starts_with("system:")
 }
 
 /// Returns whether a request can fail with a conflict. In Kubernetes, that requires an update or patch that specifies a

@@ -11,7 +11,7 @@ use crate::cli::ApplyArgs;
 use crate::commands::delete::{self, Deletion};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::output::Changes;
+use crate::output::{Changes, line_error};
 use crate::selection;
 
 /// The kinds that kubectl prunes without `--prune-allowlist`, in its order.
@@ -61,7 +61,8 @@ pub async fn run(
                 if meta.annotations.contains_key(LAST_APPLIED) && !uids.contains(meta.uid.as_str()) {
                     let resource = ResourceRef::object(kind, namespace, &meta.name);
                     let uid = delete::delete(context, &resource, &deletion.request, changes.dry_run).await?;
-                    changes.report(&object, "pruned")?;
+                    // As in kubectl, a template that does not fit an object does not stop the pruning.
+                    changes.report(&object, "pruned").err().iter().for_each(|failure| line_error(&failure.text()));
                     pending.extend(uid.filter(|_| args.deletion.wait).map(|uid| (resource, uid)));
                 }
             }
