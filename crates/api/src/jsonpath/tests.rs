@@ -1,5 +1,7 @@
 //! Tests of paths and templates.
 
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
 use serde_json::json;
 
 use super::*;
@@ -59,16 +61,14 @@ fn mistakes_are_errors() {
     }
 }
 
-#[test]
-fn no_text_panics() {
-    let pieces: Vec<&str> =
-        "{ } . .. [ ] [?( )] ' \" \\ , : * @ - 0 9 == é items range end".split(' ').chain([" "]).collect();
-    let mut random = fastrand::Rng::with_seed(1);
-    let valid = (0..20_000).filter(|_| {
-        let text: String = (0..random.usize(..8)).filter_map(|_| random.choice(&pieces).copied()).collect();
-        render(&format!("{{{text}}}")).is_ok()
-    });
-    assert!(valid.count() > 1000);
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 4096, rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+
+    #[test]
+    fn any_text_gives_a_result_or_a_message(text in r#"(\[\?\(|\)\]|==|items|range|end|[ {}.\[\]'"\\,:*@09é-]){0,8}"#) {
+        let result = render(&["{", &text, "}"].concat());
+        prop_assert!(result.err().is_none_or(|message| !message.is_empty()));
+    }
 }
 
 #[test]

@@ -115,15 +115,17 @@ mod tests {
 
     #[test]
     fn rules_resolve_short_names_and_group_by_api_group() {
-        let args = rule(&["get"], &["po", "deploy/scale", "svc", "widgets.example.com", "pods/log"]);
+        let args = rule(&["get"], &["po", "deploy/scale", "svc", "*.example.com", "pods/log"]);
         assert_eq!(
-            rules(&args).unwrap(),
+            rules(&Kinds::default(), &args).unwrap(),
             [
                 json!({"verbs": ["get"], "apiGroups": [""], "resources": ["pods", "services", "pods/log"]}),
                 json!({"verbs": ["get"], "apiGroups": ["apps"], "resources": ["deployments/scale"]}),
-                json!({"verbs": ["get"], "apiGroups": ["example.com"], "resources": ["widgets"]}),
+                json!({"verbs": ["get"], "apiGroups": ["example.com"], "resources": ["*"]}),
             ]
         );
-        assert!(rules(&rule(&[], &["po"])).is_err());
+        for invalid in [rule(&[], &["po"]), rule(&["get"], &["widgets"])] {
+            assert!(rules(&Kinds::default(), &invalid).is_err());
+        }
     }
 }
