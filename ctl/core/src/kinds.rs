@@ -45,6 +45,26 @@ impl Kinds {
         })
     }
 
+    /// Returns the group and the plural of a resource in a rule. A rule can also name what the server does not store.
+    pub fn resolve_in_rule<'a>(&self, type_name: &'a str) -> Option<(&'a str, &'a str)> {
+        let (plural, qualifier) = type_name.split_once('.').unwrap_or((type_name, ""));
+        let group = match plural {
+            "bindings" => "",
+            "tokenreviews" | "selfsubjectreviews" => "authentication.k8s.io",
+            "subjectaccessreviews"
+            | "localsubjectaccessreviews"
+            | "selfsubjectaccessreviews"
+            | "selfsubjectrulesreviews" => "authorization.k8s.io",
+            _ => "metrics.k8s.io",
+        };
+        let is_unstored = match group {
+            "metrics.k8s.io" => qualifier == group && ["pods", "nodes"].contains(&plural),
+            _ => qualifier == group || qualifier.is_empty(),
+        };
+        let stored = || self.resolve(type_name).map(|kind| (kind.info().group, kind.info().plural));
+        is_unstored.then_some((group, plural)).or_else(stored)
+    }
+
     /// Returns the kind of a manifest.
     pub fn of_manifest(&self, api_version: &str, kind: &str) -> Option<Kind> {
         Kind::of_manifest(api_version, kind).or_else(|| {

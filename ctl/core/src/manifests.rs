@@ -282,6 +282,11 @@ async fn document(context: &Context, mut json: Value, file: &str) -> Result<Docu
             unknown_kind_hint(&api_version, &kind_name),
         )));
     };
+    if let Some(value) = json.pointer("/metadata/namespace").filter(|value| !value.is_null() && !value.is_string()) {
+        return Err(Failure::error(format!(
+            "unable to decode {file:?}: metadata.namespace is {value}, which is not a string; put it in quotes"
+        )));
+    }
     let manifest_namespace = manifest::meta(&json, "namespace").to_owned();
     if let Some(requested) = context.explicit_namespace.as_ref().filter(|requested| {
         !manifest_namespace.is_empty() && manifest_namespace != **requested && kind.info().is_namespaced()

@@ -16,7 +16,7 @@ from pathlib import Path
 from .deliberate import RULES
 from .generate import LENGTH
 from .manual import Manual
-from .trial import FAILED, REFUSED, SUCCEEDED, Verdict, compare
+from .trial import EXCUSED, FAILED, REFUSED, SUCCEEDED, Verdict, compare
 
 
 def main() -> int:
@@ -26,7 +26,7 @@ def main() -> int:
     parser.add_argument("--ctl", type=resolved, help="another binary for the client")
     parser.add_argument("--kubectl", type=resolved, required=True, help="the kubectl binary")
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--count", type=int, default=1000, help="the number of commands, without refused ones")
+    parser.add_argument("--count", type=int, default=1000, help="the number of commands to compare")
     parser.add_argument("--only", type=int, nargs="+", metavar="SEQUENCE", help="repeat only these sequences")
     parser.add_argument("--jobs", type=int, default=4)
     parser.add_argument("--verbose", action="store_true", help="print each command, with its result")
@@ -39,11 +39,11 @@ def main() -> int:
         results[verdict.result] += 1
         excuses.update(verdict.excuses)
         print(verdict.report, end="", flush=True)
-        if results.total() - results[REFUSED] == args.count:
+        if results.total() - results[REFUSED] - results[EXCUSED] == args.count:
             break
     print(f"seed {args.seed}:", "; ".join(f"{count} {result}" for result, count in results.most_common()))
     print("deliberate differences:", ", ".join(f"{name} {count}" for name, count in excuses.most_common()) or "none")
-    return int(not results.keys() <= {SUCCEEDED, FAILED, REFUSED})
+    return int(not results.keys() <= {SUCCEEDED, FAILED, REFUSED, EXCUSED})
 
 
 def resolved(path: str) -> str:

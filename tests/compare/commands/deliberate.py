@@ -13,6 +13,7 @@ from .outcome import Outcome, imports_variables, is_table, masked
 
 Pair = tuple[Outcome, Outcome]
 CHANGE = "squall.dev/change"
+INVALID_TEMPLATES = ("{metadata.name}", "name: {.metadata.name", "{.kind}{end}")
 
 
 def change_annotation(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
@@ -87,15 +88,17 @@ def usage_code(_step: Step, ours: Outcome, theirs: Outcome) -> Pair:
 
 def forced_replacement(_step: Step, ours: Outcome, theirs: Outcome) -> Pair:
     """Accept that `ctl` keeps an object which kubectl deletes and then cannot create."""
-    is_meant = ours.code == theirs.code == 1 and "--force deleted nothing" in ours.stderr
+    kept = ours.objects.keys() - theirs.objects.keys()
+    is_meant = kept and ours.code == theirs.code == 1 and "--force deleted nothing" in ours.stderr
     return theirs if is_meant else ours, theirs
 
 
-def early_refusal(_step: Step, ours: Outcome, theirs: Outcome) -> Pair:
+def early_refusal(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
     """Accept that `ctl` writes nothing if the output format is invalid."""
-    is_meant = not ours.has_written and re.match(
-        "error: (error parsing jsonpath|unable to match a printer)", ours.stderr
-    )
+    name, _, template = (step.value("output") or "").partition("=")
+    is_invalid = template in INVALID_TEMPLATES if name == "jsonpath" else step.command != "get"
+    errors = "error: (error parsing jsonpath" + (")" if name == "jsonpath" else '|unable to match .*"(wide|custom))')
+    is_meant = is_invalid and not ours.has_written and re.match(errors, ours.stderr)
     return theirs if is_meant and (theirs.has_written or ours.code != theirs.code) else ours, theirs
 
 
@@ -121,7 +124,7 @@ RULES: dict[str, Callable[[Step, Outcome, Outcome], Pair]] = {
         *(undo_diff, usage_code, forced_replacement, early_refusal, accidents),
     )
 }
-# After these, the two clusters are not equal.
+# These accept any outcome, so the command is not compared, and the two clusters may differ after it.
 ENDING = ("forced-replacement", "early-refusal", "accidents")
 
 

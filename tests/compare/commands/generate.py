@@ -152,7 +152,14 @@ class Sequence:
         command = pick(["image", "image", "env", "env", "env", "resources", "selector"])
         step = self._select(f"set {command}", ["Service"] if command == "selector" else WITH_CONTAINERS)
         arguments = {
-            "image": ["app=shop/app:2", "app=shop/app:9", "*=shop/all:1", "app=a:1 init=b:1", "*=a:1 app=b:1", "x=a:1"],
+            "image": [
+                "app=shop/app:2",
+                "app=shop/app:9",
+                "*=shop/all:1",
+                "app=a:1 init=b:1",
+                "*=a:1 app=b:1",
+                "a*=a:1",
+            ],
             "env": ["LEVEL=1", "A=1 B=x=y LEVEL-", "NODE-", "A=1 A=2", "--env=-", "--from=cm/settings", "--list=true"],
             "resources": ["--limits=cpu=2,memory=0.5Gi", "--requests=cpu=0.1", "--requests=memory=1Gi --limits=cpu=1"],
             "selector": ["app=web", "app=api,tier=back", "app==api", "app!=api"],

@@ -41,6 +41,9 @@ def comparable(step: Step, outcome: Outcome) -> Outcome:
         stdout = re.sub(r"(?m)(?<=   )(\d+m)?\d+[ms]( {3,}|$)", "AGE   ", stdout)
         # The width of an address varies.
         stdout = re.sub(" +", " ", stdout) if "ADDRESS" in stdout else stdout
+    if step.is_set("list") and step.command in ("label", "annotate"):
+        # kubectl iterates over a Go map.
+        stdout = "\n".join(sorted(stdout.splitlines()))
     if has_random_order(step):
         stdout = "\n".join(sorted(re.split(r"[\s,]+", stdout)))
     objects = {key: _ordered(step, json.loads(masked(json.dumps(one)))) for key, one in outcome.objects.items()}
@@ -54,8 +57,7 @@ def is_table(step: Step) -> bool:
 
 def has_random_order(step: Step) -> bool:
     """Return whether kubectl iterates over a Go map, or the server orders by the second of a write."""
-    is_listing = step.is_set("list") and step.command in ("label", "annotate")
-    return is_listing or imports_variables(step) or step.is_set("show-managed-fields")
+    return imports_variables(step) or step.is_set("show-managed-fields")
 
 
 def imports_variables(step: Step) -> bool:

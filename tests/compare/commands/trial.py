@@ -19,6 +19,7 @@ from .manual import Manual
 from .outcome import Outcome, comparable, imports_variables
 
 SUCCEEDED, FAILED, REFUSED = "agree", "agree, and fail with both", "are refused, as listed"
+EXCUSED = "are not compared, as listed"
 SHOWN_LINES = 24
 # A command that hangs exits with 124.
 PATIENCE = "30s"
@@ -42,7 +43,7 @@ def compare(args: argparse.Namespace, number: int) -> list[Verdict]:
         for index, step in enumerate(sequence.steps):
             own = ours.run(step, args.kubectl if step.is_shared else args.ctl or args.squall)
             if step.is_refused:
-                is_clean = own.code != 0 and not own.has_written and not own.stdout
+                is_clean = own.code in (1, 2) and not own.has_written and not own.stdout
                 verdict = Verdict(REFUSED if is_clean else "are not refused", [], "" if is_clean else own.stderr + "\n")
             else:
                 other = theirs.run(step, args.kubectl)
@@ -61,6 +62,8 @@ def compare(args: argparse.Namespace, number: int) -> list[Verdict]:
 
 def judge(step: Step, ours: Outcome, theirs: Outcome) -> Verdict:
     """Compare the outcomes of a command."""
+    if ours.code not in (0, 1, 2):
+        return Verdict("crash or hang", [], f"exit code {ours.code}\n{ours.stderr[:300]}\n")
     excuses = []
     for name, rule in RULES.items():
         excused = rule(step, ours, theirs)
@@ -72,6 +75,8 @@ def judge(step: Step, ours: Outcome, theirs: Outcome) -> Verdict:
         f"exit code {it.code}\n{it.stdout}\n" + json.dumps({key: it.objects.get(key) for key in changed}, indent=1)
         for it in (ours, theirs)
     )
+    if own == other and set(excuses) & set(ENDING):
+        return Verdict(EXCUSED, excuses)
     if own == other:
         # The exit code 1 is an answer of these commands.
         has_failed = ours.code > (step.command in ("diff", "auth can-i") and bool(ours.stdout))

@@ -83,8 +83,7 @@ impl StorageHistory {
 pub struct PrinterColumn {
     /// The column as it was defined.
     pub column: CustomResourceColumnDefinition,
-    /// The parsed JSONPath, or `None` if the stored path fails the current validation rules. The column's cells are
-    /// then empty.
+    /// The parsed JSONPath, or `None` if the path is malformed or too costly. The column's cells are then empty.
     path: Option<jsonpath::Path>,
 }
 

@@ -294,16 +294,21 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
     let mut found = Errors::default();
     validate_path(&column.json_path, &json_path_field, &mut found);
     if found.is_empty()
-        && let Err(problem) = printer_path(&column.json_path)
+        && let Err(problem) = check_cost(&column.json_path)
     {
         found.invalid(&json_path_field, &column.json_path, &problem);
     }
     errors.append(found);
 }
 
-/// Parses the path of a printer column. Rejects paths whose evaluation could take more than linear time, such as
-/// repeated recursive descent.
+/// Parses the path of a printer column. As in Kubernetes, a definition is valid even if this fails to parse it.
 pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
+    check_cost(text)?;
+    jsonpath::Path::relaxed(text)
+}
+
+/// Rejects paths whose evaluation could take more than linear time, such as repeated recursive descent.
+fn check_cost(text: &str) -> Result<(), String> {
     if text.len() > MAX_PATH_BYTES || !jsonpath::is_simple(text) {
         // Baselines of `squall test` store this message, so its wording must not change.
         return Err(format!(
@@ -311,7 +316,7 @@ pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
              {MAX_PATH_BYTES} bytes"
         ));
     }
-    jsonpath::Path::relaxed(text)
+    Ok(())
 }
 
 fn validate_selectable(

@@ -136,7 +136,10 @@ impl Action {
                 arguments
             }
             Self::Delete { target } => target.arguments(&["delete"], &["--ignore-not-found"]),
-            Self::ForceDelete { target } => target.arguments(&["delete"], &["--force", "--grace-period=0"]),
+            // A later step may remove the finalizers, which a wait would never see.
+            Self::ForceDelete { target } => {
+                target.arguments(&["delete"], &["--force", "--grace-period=0", "--wait=false"])
+            }
             Self::Create { .. } => ["create", "-f", "-"].map(str::to_owned).into(),
             Self::Scale { target, replicas } => target.arguments(&["scale"], &[&format!("--replicas={replicas}")]),
             Self::Undo { target, revision } => {

@@ -54,14 +54,14 @@ pub fn is_unsupported(path: &str, flag: &str) -> bool {
 pub fn get_matches(parser: &mut Command, mut args: Vec<OsString>) -> Result<ArgMatches, clap::Error> {
     loop {
         match parser.try_get_matches_from_mut(&args) {
-            Err(error) => args = without_switch_value(&error, args).ok_or(error)?,
+            Err(error) => args = without_switch_value(parser, &error, args).ok_or(error)?,
             matches => return matches,
         }
     }
 }
 
 /// Rewrites the switch that `error` is about. Returns `None` if the error has another cause.
-fn without_switch_value(error: &clap::Error, mut args: Vec<OsString>) -> Option<Vec<OsString>> {
+fn without_switch_value(parser: &Command, error: &clap::Error, mut args: Vec<OsString>) -> Option<Vec<OsString>> {
     let flag = error.get(ContextKind::InvalidArg).filter(|_| error.kind() == ErrorKind::TooManyValues)?.to_string();
     let value = error.get(ContextKind::InvalidValue)?.to_string();
     let word = format!("{flag}={value}");
@@ -69,7 +69,10 @@ fn without_switch_value(error: &clap::Error, mut args: Vec<OsString>) -> Option<
     let is_set: bool = value.to_ascii_lowercase().parse().ok()?;
     let later = args.split_off(index).into_iter().skip(1);
     // The last value wins.
-    args.retain(|arg| *arg != *flag);
+    let command = args.iter().fold(parser, |command, arg| command.find_subcommand(arg).unwrap_or(command));
+    let switch = command.get_arguments().find(|switch| switch.get_long() == flag.strip_prefix("--"));
+    let short = switch.and_then(Arg::get_short).map(|letter| OsString::from(format!("-{letter}")));
+    args.retain(|arg| *arg != *flag && Some(arg) != short.as_ref());
     Some(args.into_iter().chain(is_set.then(|| flag.into())).chain(later).collect())
 }
 
@@ -91,6 +94,13 @@ pub fn only_true(text: &str) -> Result<bool, &'static str> {
 #[cfg(test)]
 mod tests {
     use crate::cli::{ChangeCommand, Cli, Command};
+
+    #[test]
+    fn later_value_overrides_a_short_switch() {
+        let cli = Cli::from_args("squall delete po -A --all-namespaces=false".split(' ').map(Into::into).collect());
+        let command = format!("{:?}", cli.ok().map(|cli| cli.command));
+        assert!(command.contains("all_namespaces: false"), "{command}");
+    }
 
     #[test]
     fn switch_accepts_true_and_false() {

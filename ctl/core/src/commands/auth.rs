@@ -32,14 +32,16 @@ async fn can_i(context: &Context, args: CanIArgs) -> Result<(), Failure> {
         return report_review(&context.client.can_i_at(verb, resource).await?, args.quiet);
     }
     let (type_name, name) = resource.split_once('/').unwrap_or((resource, ""));
-    let info = context.kinds().await?.resolve(type_name).map(Kind::info);
+    let kinds = context.kinds().await?;
+    let (found, info) = (kinds.resolve_in_rule(type_name), kinds.resolve(type_name).map(Kind::info));
     // A rule can name what is no kind, such as the users that someone may impersonate.
-    if info.is_none() && !["*", "users", "groups"].contains(&type_name) {
+    if found.is_none() && !["*", "users", "groups"].contains(&type_name) {
         line_error(&format!("Warning: the server doesn't have a resource type '{type_name}'"));
     }
+    let (group, plural) = found.unwrap_or(("", type_name));
     let resource = Resource {
-        group: info.map_or("", |info| info.group).to_owned(),
-        plural: info.map_or(type_name, |info| info.plural).to_owned(),
+        group: group.to_owned(),
+        plural: plural.to_owned(),
         namespace: if args.all_namespaces { String::new() } else { context.namespace.clone() },
         name: args.name.unwrap_or_else(|| name.to_owned()),
         subresource: args.subresource.unwrap_or_default(),

@@ -73,17 +73,26 @@ async fn patch_one(
         let after = patch_locally(resource.kind, before.clone(), content_type, &patch)?;
         return changes.report_json(after.clone(), outcome(&after));
     }
+    let mut is_unrecorded = false;
     // A patch that fails here gets its error from the server.
     if let Some(live) = live.filter(|_| args.subresource.is_none())
         && let Ok(result) = patch_locally(resource.kind, live.to_json(), content_type, &patch)
         && makes_revision(&live, &result)
     {
-        add_change(&mut patch, &result);
+        // A JSON patch can only add the whole map, which would erase what others have annotated meanwhile.
+        is_unrecorded = patch.is_array() && !result["metadata"]["annotations"].is_object();
+        if !is_unrecorded {
+            add_change(&mut patch);
+        }
     }
     let options = write_options(changes.dry_run, args.change.field_manager.as_deref());
     let reply = context.client.patch_as(&resource, content_type, patch.to_string().into(), options.clone()).await?;
     warnings(&reply.warnings);
     let after = if is_scale { scale_json(&reply.scale()?) } else { reply.object()?.to_json() };
+    if is_unrecorded {
+        let change = json!({"metadata": {"annotations": {CHANGE: describe_change()}}});
+        context.client.patch(&selected.resource, &change, options.clone()).await?;
+    }
     if args.change.record {
         let cause = json!({"metadata": {"annotations": {CHANGE_CAUSE: command_line()}}});
         context.client.patch(&selected.resource, &cause, options).await?;
@@ -98,14 +107,11 @@ fn scale_json(scale: &Scale) -> Value {
     json
 }
 
-/// Extends a patch, which would give `result`, so that it also records the change.
-fn add_change(patch: &mut Value, result: &Value) {
+/// Extends a patch so that it also records the change.
+fn add_change(patch: &mut Value) {
     if let Value::Array(operations) = patch {
-        let (path, value) = match result["metadata"]["annotations"].is_object() {
-            true => (format!("/metadata/annotations/{}", CHANGE.replace('/', "~1")), json!(describe_change())),
-            false => ("/metadata/annotations".to_owned(), json!({CHANGE: describe_change()})),
-        };
-        operations.push(json!({"op": "add", "path": path, "value": value}));
+        let path = format!("/metadata/annotations/{}", CHANGE.replace('/', "~1"));
+        operations.push(json!({"op": "add", "path": path, "value": describe_change()}));
     } else if patch.pointer("/metadata/annotations") != Some(&Value::Null)
         && let Some(annotations) = manifest::annotations_mut(patch)
     {

@@ -30,18 +30,28 @@ pub async fn run(context: &Context, args: ScaleArgs) -> Result<(), Failure> {
         return Err(Failure::error("cannot use --resource-version with multiple resources"));
     }
     // As in kubectl, a missing object is skipped, but any other failure ends the command.
+    let count = all.len();
     for selected in all {
         let mut json = match selected.manifest() {
             Some(manifest) if changes.dry_run == DryRun::Client => manifest.clone(),
             manifest => match selected.live(context).await {
+                Err(squall_client::Error::Api(api))
+                    if api.is(squall_client::Reason::NotFound) && manifest.is_none() && count == 1 =>
+                {
+                    failures.push(Failure::error(format!("no objects passed to scale {}", api.status.message)));
+                    continue;
+                }
                 Err(error) if error.is_not_found() && manifest.is_none() => {
                     failures.push(error.into());
                     continue;
                 }
                 live => {
                     let live = live?;
-                    if changes.dry_run != DryRun::Client {
-                        scale(context, &args, &changes, &selected, &live).await?;
+                    if changes.dry_run != DryRun::Client
+                        && let Err(failure) = scale(context, &args, &changes, &selected, &live).await
+                    {
+                        failures.push(failure);
+                        break;
                     }
                     manifest.cloned().unwrap_or_else(|| live.to_json())
                 }

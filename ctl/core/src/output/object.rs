@@ -12,8 +12,8 @@ use super::values::{cell_of, indented, text_of};
 use super::{line, print_cells, text};
 use crate::failure::Failure;
 
-/// The formats of `-o` that every command has, as kubectl lists them, without Go templates.
-const FORMATS: &str = "json,jsonpath,jsonpath-as-json,jsonpath-file,name,yaml";
+/// The formats of `-o` that every command has, as kubectl lists them before `yaml`, without Go templates.
+const FORMATS: &str = "json,jsonpath,jsonpath-as-json,jsonpath-file,name";
 const GAP: usize = 3;
 
 /// Whether this command has printed a YAML document, from which the next one must be separated.
@@ -49,13 +49,13 @@ impl Format {
             }
             ("custom-columns", columns) => columns_of(columns).map(Self::Columns),
             ("custom-columns-file", file) => columns_of_file(&read(file)?).map(Self::Columns),
-            _ => Self::parse_among(output, &format!("custom-columns,custom-columns-file,{FORMATS},wide")),
+            _ => Self::parse_among(output, &format!("custom-columns,custom-columns-file,{FORMATS},wide,yaml")),
         }
     }
 
     /// Like [`Self::parse`], for a command that prints a message unless it prints objects.
     pub fn parse_without_tables(output: Option<&str>) -> Result<Self, Failure> {
-        Self::parse_among(output.unwrap_or_default(), FORMATS)
+        Self::parse_among(output.unwrap_or_default(), &format!("{FORMATS},yaml"))
     }
 
     fn parse_among(output: &str, allowed: &str) -> Result<Self, Failure> {

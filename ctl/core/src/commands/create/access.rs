@@ -64,8 +64,8 @@ fn rules(kinds: &Kinds, args: &RuleArgs) -> Result<Vec<Value>, Failure> {
     for name in &args.resource {
         let (name, subresource) =
             name.split_once('/').map_or((name.as_str(), String::new()), |(w, p)| (w, format!("/{p}")));
-        let (group, resource) = match kinds.resolve(name) {
-            Some(kind) => (kind.info().group, kind.info().plural),
+        let (group, resource) = match kinds.resolve_in_rule(name) {
+            Some(found) => found,
             None if is_special || name.starts_with('*') => {
                 name.split_once('.').map_or(("", name), |(resource, group)| (group, resource))
             }
@@ -124,6 +124,13 @@ mod tests {
                 json!({"verbs": ["get"], "apiGroups": ["example.com"], "resources": ["*"]}),
             ]
         );
+        for (name, group) in [
+            ("tokenreviews", "authentication.k8s.io"),
+            ("subjectaccessreviews.authorization.k8s.io", "authorization.k8s.io"),
+            ("pods.metrics.k8s.io", "metrics.k8s.io"),
+        ] {
+            assert_eq!(rules(&Kinds::default(), &rule(&["get"], &[name])).unwrap()[0]["apiGroups"], json!([group]));
+        }
         for invalid in [rule(&[], &["po"]), rule(&["get"], &["widgets"])] {
             assert!(rules(&Kinds::default(), &invalid).is_err());
         }

@@ -43,7 +43,9 @@ async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
     let mut missing = BTreeSet::new();
     let mut failures = update_each(context, &args, query, "image updated", |spec| {
         for (name, image) in &images {
-            let selected = containers(spec, name);
+            // Unlike `--containers`, the name is no pattern.
+            let mut selected = containers(spec, "*");
+            selected.retain(|container| *name == "*" || container.name == *name);
             missing.extend(selected.is_empty().then_some(*name));
             selected.into_iter().for_each(|container| (*image).clone_into(&mut container.image));
         }
