@@ -204,7 +204,8 @@ mod tests {
             ("quick", "--test scenarios --", true),
             ("quick", "install-tools", false),
             ("remaining", "--test lab -- simulated", true),
-            ("remaining", "--test rollouts --", true),
+            ("remaining", "--test rollouts", false),
+            ("", "--test rollouts --", true),
             ("remaining", "--test manifests", false),
             ("", "--test manifests -- simulated", true),
             ("", "--workspace --all-targets", true),
@@ -223,6 +224,6 @@ mod tests {
     #[test]
     fn tier_names_the_suites_that_it_leaves_out() {
         let note = parse("remaining").unwrap().plan().note.unwrap();
-        assert!(note.ends_with("./check suites manifests clients"), "{note}");
+        assert!(note.ends_with("./check suites lab rollouts manifests deploys clients"), "{note}");
     }
 }

@@ -62,7 +62,7 @@ const COMMANDS: &[(&str, &str)] = &[
 
 /// The flags whose value Squall does not read: files that it writes, files that Helm reads, and other paths.
 const NOT_READ: &str =
-    "--allow-path --fixed --from-values --junit --markdown --report --results --sarif --sort-by --values";
+    "--allow-path --fixed --from-values --junit --markdown --remedy --report --results --sarif --sort-by --values";
 
 fn write_files(dir: &Path) {
     let write = |name: &str, text: &str| fs::write(dir.join(name), text).unwrap();

@@ -118,8 +118,8 @@ fn describe_environment(layout: &mut Layout, container: &Container) {
     let variables = &container.env;
     layout.line(if variables.is_empty() { "    Environment:\t<none>" } else { "    Environment:" });
     for variable in variables {
-        let lines: Vec<String> = variable_text(variable, container).split('\n').map(str::to_owned).collect();
-        layout.list(&format!("      {}", variable.name), &lines);
+        let text = variable_text(variable, container).replace('\n', "\n      \t");
+        layout.field(&format!("      {}", variable.name), text);
     }
 }
 
