@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 from contextlib import ExitStack
+from functools import partial
 from pathlib import Path
 from random import Random
 
@@ -17,6 +18,8 @@ from .cluster import Cluster
 from .objects import KINDS, NAMESPACE, manifest
 
 SIZES = (10, 1000)
+# On 1,000 objects, kubectl limits its own rate and can take minutes.
+KUBECTL_SECONDS = 5
 # Together, they leave the namespace empty. Each command that writes changes every object.
 COMMANDS = [
     "create -f old.yaml --save-config",
@@ -50,13 +53,16 @@ def main(squall: str, kubectl: str, runs: str = "3") -> int:
             write_manifests(cluster.directory, size)
             for client in clients * int(runs):
                 for command in COMMANDS:
-                    times.setdefault((command, size, client), []).append(seconds(cluster.directory, client, command))
+                    took = seconds(cluster.directory, client, command, ctl=clients[0])
+                    times.setdefault((command, size, client), []).append(took)
+                    print(size, Path(client).name, f"{took:.3f}", command, file=sys.stderr)
     print("| Command |", *(f"{size:,}: `ctl`, ms | kubectl | Ratio |" for size in SIZES))
     ratios = []
     for command in COMMANDS:
         pairs = [[statistics.median(times[command, size, client]) for client in clients] for size in SIZES]
         ratios += [ours / theirs for ours, theirs in pairs]
         print(f"| `{command}` |", *(f"{ours * 1e3:,.0f} | {it * 1e3:,.0f} | {ours / it:.2f} |" for ours, it in pairs))
+    print(f"kubectl is cut off after {KUBECTL_SECONDS} s; its ratio is then an upper limit.")
     return int(max(ratios) > 1)
 
 
@@ -69,14 +75,18 @@ def write_manifests(directory: Path, size: int) -> None:
         (directory / f"{version}.yaml").write_text("".join(f"---\n{json.dumps(one)}\n" for one in objects))
 
 
-def seconds(directory: Path, client: str, command: str) -> float:
-    """Run a command, which must succeed, and return its time."""
-    args = command.split()
+def seconds(directory: Path, client: str, command: str, *, ctl: str) -> float:
+    """Run a command, which must succeed, and return its time. If kubectl is cut off, `ctl` does the rest."""
     env = {"PATH": os.environ["PATH"], "HOME": str(directory), "KUBECONFIG": str(directory / "admin")}
+    run = partial(subprocess.run, cwd=directory, env=env, capture_output=True, text=True, check=False)
     start = time.monotonic()
-    done = subprocess.run([client, *args], cwd=directory, env=env, capture_output=True, text=True, check=False)
+    try:
+        done = run([client, *command.split()], timeout=None if client == ctl else KUBECTL_SECONDS)
+    except subprocess.TimeoutExpired:
+        run([ctl, *command.split()])
+        return KUBECTL_SECONDS
     if done.returncode != command.startswith("diff"):
-        sys.exit(f"{client} {command}: {done.stderr}")
+        sys.exit(f"{client} {command}: {done.stderr[:300]}")
     return time.monotonic() - start
 
 
