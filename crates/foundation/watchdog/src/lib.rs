@@ -112,6 +112,8 @@ impl Drop for Watchdog {
 mod tests {
     use std::io::{BufRead, BufReader, Read};
 
+    use rustix::process::{WaitId, WaitIdOptions, waitid};
+
     use super::*;
 
     /// Starts a script whose processes all hold the returned pipe, and waits for its first line.
@@ -151,6 +153,8 @@ mod tests {
         watchdog.prepare(command.stdin(Stdio::piped()));
         let mut server = command.spawn().unwrap();
         kill_process_group(Pid::from_child(&server), Signal::STOP).unwrap();
+        // Until the server has stopped, it may still be inside `exec`, where its environment appears empty.
+        waitid(WaitId::Pid(Pid::from_child(&server)), WaitIdOptions::STOPPED).unwrap();
         drop(watchdog.shell.as_mut().unwrap().stdin.take());
         assert!(server.wait().unwrap().success());
     }
