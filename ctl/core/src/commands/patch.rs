@@ -12,7 +12,7 @@ use super::change_cause::{
 use crate::cli::{DryRun, PatchArgs, PatchType, Subresource};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::modify::{patch_locally, write_options};
+use crate::modify::{has_revisions, patch_locally, write_options};
 use crate::output::{Changes, warnings};
 use crate::selection::{self, Query, Selected};
 
@@ -60,9 +60,11 @@ async fn patch_one(
         None => "",
     });
     let is_scale = matches!(args.subresource, Some(Subresource::Scale));
+    let may_make_revision = has_revisions(resource.kind) && args.subresource.is_none() && may_change_template(&patch);
     let (before, live) = match selected.manifest() {
         Some(manifest) if changes.dry_run == DryRun::Client => (manifest.clone(), None),
         _ if is_scale => (scale_json(&context.client.scale(&resource).await?), None),
+        Some(manifest) if !may_make_revision => (manifest.clone(), None),
         manifest => {
             let live = selected.live(context).await?;
             (manifest.cloned().unwrap_or_else(|| live.to_json()), Some(live))
@@ -75,7 +77,7 @@ async fn patch_one(
     }
     let mut is_unrecorded = false;
     // A patch that fails here gets its error from the server.
-    if let Some(live) = live.filter(|_| args.subresource.is_none())
+    if let Some(live) = live.filter(|_| may_make_revision)
         && let Ok(result) = patch_locally(resource.kind, live.to_json(), content_type, &patch)
         && makes_revision(&live, &result)
     {
@@ -100,6 +102,20 @@ async fn patch_one(
     changes.report_json(after.clone(), outcome(&after))
 }
 
+/// Returns whether a patch reaches `spec.template`. Only then is the live object needed, to see whether the template changes.
+fn may_change_template(patch: &Value) -> bool {
+    const TEMPLATE: &str = "/spec/template";
+    let overlaps = |path: &str| path.starts_with(TEMPLATE) || TEMPLATE.starts_with(path);
+    // A directive, such as `$patch` or `$retainKeys`, can remove the fields beside it.
+    let has_directive = |value: &Value| value.as_object().is_none_or(|map| map.keys().any(|key| key.starts_with('$')));
+    match patch {
+        Value::Array(operations) => {
+            operations.iter().flat_map(|it| [&it["path"], &it["from"]]).filter_map(Value::as_str).any(overlaps)
+        }
+        _ => has_directive(patch) || patch.get("spec").is_some_and(has_directive) || patch.pointer(TEMPLATE).is_some(),
+    }
+}
+
 fn scale_json(scale: &Scale) -> Value {
     let mut json = json!(scale);
     json["apiVersion"] = "autoscaling/v1".into();
@@ -116,5 +132,31 @@ fn add_change(patch: &mut Value) {
         && let Some(annotations) = manifest::annotations_mut(patch)
     {
         annotations.insert(CHANGE.to_owned(), describe_change().into());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_patch_that_reaches_the_template_is_recognized() {
+        for (patch, expected) in [
+            (json!({"spec": {"replicas": 2}, "metadata": {"labels": {"a": "b"}}}), false),
+            (json!({"spec": {"template": {"metadata": {"labels": {"a": "b"}}}}}), true),
+            (json!({"spec": {"template": null}}), true),
+            (json!({"spec": null}), true),
+            (json!({"spec": {"$retainKeys": ["selector"]}}), true),
+            (json!({"$patch": "replace"}), true),
+            (json!([{"op": "replace", "path": "/spec/replicas", "value": 2}]), false),
+            (json!([{"op": "remove", "path": "/spec/template/spec/volumes"}]), true),
+            (json!([{"op": "replace", "path": "/spec", "value": {}}]), true),
+            (
+                json!([{"op": "move", "from": "/spec/template/metadata/annotations", "path": "/metadata/annotations"}]),
+                true,
+            ),
+        ] {
+            assert_eq!(may_change_template(&patch), expected, "{patch}");
+        }
     }
 }
