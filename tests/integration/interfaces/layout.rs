@@ -77,6 +77,27 @@ async fn call_graph_marks_only_the_call_that_fails() {
     }
 }
 
+#[tokio::test]
+async fn report_of_seeds_links_each_run_and_opens_with_the_failed_requests() {
+    let (dir, ctl) = Scratch::new().unwrap();
+    let scenario = "{name: a, title: Pods are unready, cluster: {apiservers: 1, controllerManagers: 1, nodes: 1}, arms: [{name: b, \
+        steps: [{ctl: create deployment web --image=luksa/kubia:v1}, \
+        {ctl: expose deployment web --port=8080}, {await: {rolledOut: {deployment: web}}}, {sleep: 1s}, \
+        {load: {service: web, pause: 50ms}}, {fault: {unready: deployment/web}, for: 1s}, {sleep: 2s}]}]}";
+    std::fs::write(dir.path().join("a.yaml"), scenario).unwrap();
+    let output =
+        ctl.run("chaos run a.yaml --backend simulation --seeds 1..2 --no-shrink --report out.html").await.unwrap();
+    let url = format!("file://{}/out.html", dir.path().display());
+    let Some(browser) = require_some("Chromium", Browser::open(&url, 390, HEIGHT).await.unwrap()) else { return };
+    let script =
+        "[...document.querySelectorAll('.overview a')].map((link) => document.getElementById(link.hash.slice(1)))
+        .map((run) => run && ['h1', 'h2'].map((tag) => run.querySelector(tag).textContent).join(': '))";
+    let expected = [1, 2].map(|seed| format!("DEGRADED Pods are unready (seed\u{a0}{seed}): Failed requests"));
+    assert_eq!(browser.evaluate(script).await.unwrap(), serde_json::json!(expected), "{output:?}");
+    browser.resize(390, HEIGHT).await.unwrap();
+    assert_eq!(browser.evaluate(FITS_WIDTH).await.unwrap(), true);
+}
+
 /// Returns a Deployment that calls an address, and its Service.
 fn app(name: &str, address: &str) -> String {
     let manifests = "

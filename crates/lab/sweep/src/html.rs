@@ -118,7 +118,8 @@ fn details(map: &Map, grid: &Grid, mark: Mark, cell: &Cell) -> Markup {
 
 const fn class(mark: Mark) -> &'static str {
     match mark {
-        Mark::NoEffect | Mark::UsualLoss => "idle",
+        Mark::NoEffect => "idle",
+        Mark::UsualLoss => "usual",
         Mark::Finished => "finished",
         Mark::AddedLoss | Mark::TwoLeaders | Mark::Intact | Mark::Repaired | Mark::RolledBack => "lost",
         Mark::RepairedWithLoss | Mark::HalfDone | Mark::NeedsPerson | Mark::RepairedWithDamage => "half",

@@ -1,5 +1,7 @@
 //! Formats scenario runs as one self-contained HTML file, without scripts, fonts or network requests.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -9,8 +11,7 @@ use super::Summary;
 use super::chart::{self, Chart};
 use super::updates::{side_by_side, updates};
 use crate::runner::Record;
-use squall_referee::evidence::ArmRecord;
-use squall_referee::invariants;
+use squall_referee::evidence::{ArmRecord, FailedRequest};
 use squall_referee::judge::Judgement;
 use squall_referee::verdict::{Outcome, Verdict};
 
@@ -22,19 +23,35 @@ const MAX_LISTED: usize = 200;
 /// in full.
 const MAX_DETAILED_RUNS: usize = 50;
 
-/// Formats all runs as one page.
+/// Formats all runs as one page, the worst first.
 #[must_use]
 pub fn html(runs: &[Summary]) -> String {
-    let is_shown = |run: &&Summary| runs.len() <= MAX_DETAILED_RUNS || run.outcome != Outcome::Pass;
-    let title = match runs {
-        [one] => format!("{}: {}", one.scenario, one.outcome),
-        many => format!("{} scenarios", many.len()),
+    if let [run] = runs
+        && !run.section.is_empty()
+    {
+        return document(&format!("{}: {}", run.scenario, run.outcome), "", &PreEscaped(run.section.clone()));
+    }
+    let title = match (runs.iter().filter(|run| run.outcome != Outcome::Pass).count(), runs.len()) {
+        (0, total) => format!("All {total} runs passed"),
+        (1, 1) => "The run did not pass".to_owned(),
+        (count, total) => format!("{count} of {total} runs did not pass"),
     };
+    // Several runs can have the same name, so a section is identified by the run's position.
+    let with_anchor = |(run, number): (_, usize)| (run, has_section(run, runs.len()).then(|| format!("run-{number}")));
+    let mut ordered: Vec<_> = runs.iter().zip(1..).map(with_anchor).collect();
+    ordered.order_by_key(|(run, _)| Reverse(run.outcome));
     let body = html! {
-        @if runs.len() > 1 || runs.iter().any(Summary::is_incomplete) { (overview(runs)) }
-        @for run in runs.iter().filter(is_shown) { (PreEscaped(&run.section)) }
+        h1 { (title) }
+        (overview(&ordered))
+        @for (run, anchor) in &ordered {
+            @if let Some(anchor) = anchor { div.scenario id=(anchor) { (PreEscaped(&run.section)) } }
+        }
     };
     document(&title, "", &body)
+}
+
+fn has_section(run: &Summary, total: usize) -> bool {
+    !run.section.is_empty() && (total <= MAX_DETAILED_RUNS || run.outcome != Outcome::Pass)
 }
 
 /// Wraps `body` in a self-contained HTML document. `extra_style` has further CSS rules.
@@ -82,52 +99,52 @@ fn badge(outcome: Outcome) -> Markup {
     html! { span class=(format!("badge {}", class(outcome))) { (outcome) } }
 }
 
-fn overview(runs: &[Summary]) -> Markup {
+/// Lists the runs, each with a link to its section if it has one.
+fn overview(runs: &[(&Summary, Option<String>)]) -> Markup {
     html! {
-        h1 { "Scenarios" }
-        table {
-            thead { tr { th { "verdict" } th { "scenario" } th { "seconds" } th { "reason" } } }
-            tbody {
-                @for run in runs {
-                    tr {
-                        td { (badge(run.outcome)) }
-                        td { a href=(format!("#{}", run.scenario)) { (run.scenario) } }
-                        td { (format!("{:.0}", run.seconds)) }
-                        td { @if let Some(reason) = run.reasons.first() { (reason.text) } }
-                    }
+        ul.overview {
+            @for (run, anchor) in runs {
+                li {
+                    (badge(run.outcome)) " "
+                    @if let Some(anchor) = anchor { a href={ "#" (anchor) } { (run.scenario) } } @else { (run.scenario) }
+                    span.meta { (format!(", {:.0} s", run.seconds)) }
+                    @if let Some(reason) = run.reasons.first() { br; (reason.text) }
                 }
             }
         }
     }
 }
 
-/// Formats the section for one run.
+/// Formats the section for one run: first what went wrong, then what happened, and last what was checked.
 #[must_use]
 pub fn section(record: &Record) -> String {
-    let verdict = &record.verdict;
+    let (verdict, journal) = (&record.verdict, record.journal.as_deref());
     let section = html! {
-        section id=(record.scenario) {
-            h1 { (badge(verdict.outcome)) " " (record.title) }
+        section {
+            h1 { (badge(verdict.outcome)) " " (record.title) @if let Some(seed) = record.seed { " (seed\u{a0}" (seed) ")" } }
             p.meta {
                 code { (record.scenario) } ", " (format!("{:.0} s", record.seconds)) ", timing " (record.timing)
                 @if let Some(mutant) = &record.mutant { ", mutant " code { (mutant) } }
             }
-            @for paragraph in record.explain.split("\n\n") { p { (prose(paragraph)) } }
             @if !verdict.reasons.is_empty() {
                 ul.reasons {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
             @for rollout in &verdict.unfinished { p.degraded { b { (rollout.namespace) ": " } (prose(&rollout.to_string())) } }
+            @if let Some(judgement) = &verdict.referee { (violations(judgement, journal)) }
+            (failed_requests(record))
+            (availability_tables(verdict))
+            h2 { "What happened" }
+            @for paragraph in record.explain.split("\n\n") { p { (prose(paragraph)) } }
             @for difference in &record.differences { p { b { "Known difference: " } (prose(difference)) } }
             @let comparison = side_by_side(&updates(record));
             @if !comparison.is_empty() { pre { (comparison.join("\n")) } }
             div.arms { @for arm in &record.arms { (arm_section(record, arm)) } }
             (legend(record))
             (faults(record))
-            (invariants_section(verdict, record.journal.as_deref()))
-            (failed_requests(record))
             (logs(record))
+            (checks(verdict, journal))
             (notes(record))
         }
     };
@@ -208,18 +225,17 @@ fn faults(record: &Record) -> Markup {
     }
 }
 
-/// Formats each invariant with its first violation, followed by the results of the other checks.
-fn invariants_section(verdict: &Verdict, journal: Option<&Path>) -> Markup {
+/// Says which invariants held, and gives the results of the other checks.
+fn checks(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     html! {
-        h2 { "Invariants" }
+        h2 { "What was checked" }
         @match &verdict.referee {
             None => p.no { "The history is incomplete and cannot be judged." },
-            Some(judgement) => { (rules(judgement, journal)) }
+            Some(judgement) => (held_invariants(judgement)),
         }
         @if let Some(journal) = journal {
             p.meta { "Inspect any revision with " code { "squall ui " (journal.display()) } }
         }
-        (availability_tables(verdict))
         @if let Some(checked) = &verdict.checked {
             p {
                 (checked.acknowledged) " acknowledged writes, " (checked.unknown)
@@ -235,37 +251,49 @@ fn invariants_section(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     }
 }
 
-/// Formats a table with one row per invariant. If the apiserver's journal (its log of writes) was kept, each violation
-/// includes the command that shows it in the UI.
-fn rules(judgement: &Judgement, journal: Option<&Path>) -> Markup {
+fn held_invariants(judgement: &Judgement) -> Markup {
+    let is_held = |name: &&str| judgement.violations.iter().all(|violation| violation.invariant != *name);
+    let held: Vec<&str> = judgement.invariants.iter().copied().filter(is_held).collect();
     let revisions = &judgement.revisions;
     html! {
-        p.meta { (judgement.changes) " changes in revisions " (revisions.start()) " to " (revisions.end()) }
-        table {
-            thead { tr { th { "rule" } th { "first bad revision" } th { "written by" } th { "finding" } } }
-            tbody {
-                @for rule in invariants::ALL.iter().map(|invariant| invariant.rule.name) {
-                    tr { td { (rule) } (finding(judgement, rule, journal)) }
-                }
+        details {
+            summary {
+                (held.len()) " of " (judgement.invariants.len()) " invariants held for the " (judgement.changes)
+                " changes in revisions " (revisions.start()) " to " (revisions.end())
             }
+            ul.expected { @for name in &held { li.yes { (name) } } }
         }
     }
 }
 
-/// Formats the table cells for the first violation of an invariant, if any.
-fn finding(judgement: &Judgement, rule: &str, journal: Option<&Path>) -> Markup {
-    let Some(first) = judgement.violations.iter().find(|violation| violation.invariant == rule) else {
-        return html! { td.yes { "none" } td {} td {} };
-    };
+/// Formats the first violation of each invariant. If the apiserver's journal (its log of writes) was kept, each one
+/// includes the command that shows it in the UI.
+fn violations(judgement: &Judgement, journal: Option<&Path>) -> Markup {
+    let first_violation = |name: &&str| judgement.violations.iter().find(|violation| violation.invariant == *name);
+    let mut firsts: Vec<_> = judgement.invariants.iter().filter_map(first_violation).collect();
+    firsts.order_by_key(|first| first.revision);
     html! {
-        td.no {
-            (first.revision)
-            @if let Some(journal) = journal {
-                br; code { "squall ui " (journal.display()) " --revision " (first.revision) }
+        @if !firsts.is_empty() {
+            h2 { "Violated invariants" }
+            table {
+                thead { tr { th { "invariant" } th { "first bad revision" } th { "written by" } th { "finding" } } }
+                tbody {
+                    @for first in firsts {
+                        tr {
+                            td.no { (first.invariant) }
+                            td { (first.revision) }
+                            td { (first.writer) }
+                            td {
+                                (first.message)
+                                @if let Some(journal) = journal {
+                                    br; code { "squall ui " (journal.display()) " --revision " (first.revision) }
+                                }
+                            }
+                        }
+                    }
+                }
             }
         }
-        td { (first.writer) }
-        td { (first.message) }
     }
 }
 
@@ -308,30 +336,32 @@ fn availability_tables(verdict: &Verdict) -> Markup {
     }
 }
 
+/// Formats the failed requests by cause, the most frequent first. A click on a cause lists its requests.
 fn failed_requests(record: &Record) -> Markup {
-    let failed: Vec<_> = record
-        .arms
-        .iter()
-        .flat_map(|arm| arm.requests.failures.iter().map(move |failure| (&arm.name, failure)))
-        .collect();
+    let mut by_cause: BTreeMap<(&str, &str), Vec<&FailedRequest>> = BTreeMap::new();
+    for arm in &record.arms {
+        for failure in &arm.requests.failures {
+            by_cause.entry((&arm.name, &failure.attributed_to)).or_default().push(failure);
+        }
+    }
+    let mut causes = Vec::from_iter(by_cause);
+    causes.order_by_key(|(_, failures)| Reverse(failures.len()));
+    let listed_per_cause = MAX_LISTED.div_ceil(causes.len().max(1));
     html! {
-        @if !failed.is_empty() {
-            h2 { "Failed requests" }
-            table {
-                thead { tr { th { "arm" } th { "started" } th { "duration" } th { "error" } th { "attributed to" } } }
-                tbody {
-                    @for (arm, failure) in failed.iter().take(MAX_LISTED) {
-                        tr {
-                            td { (arm) }
-                            td { (seconds(failure.at)) }
-                            td { (seconds(failure.duration)) }
-                            td { (failure.error) }
-                            td { (failure.attributed_to) }
+        @if !causes.is_empty() { h2 { "Failed requests" } }
+        @for ((arm, cause), failures) in &causes {
+            details.cause {
+                summary { b.no { (failures.len()) " failed" } @if record.arms.len() > 1 { " in " (arm) } ": " (cause) }
+                table {
+                    thead { tr { th { "started" } th { "duration" } th { "error" } } }
+                    tbody {
+                        @for failure in failures.iter().take(listed_per_cause) {
+                            tr { td { (seconds(failure.at)) } td { (seconds(failure.duration)) } td { (failure.error) } }
                         }
                     }
                 }
+                @if failures.len() > listed_per_cause { p.meta { "and " (failures.len() - listed_per_cause) " more" } }
             }
-            @if failed.len() > MAX_LISTED { p.meta { "and " (failed.len() - MAX_LISTED) " more" } }
         }
     }
 }

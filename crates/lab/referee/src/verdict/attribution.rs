@@ -43,7 +43,7 @@ pub fn summary(requests: &Requests) -> String {
     let mut parts: Vec<String> = listed.collect();
     let others: usize = causes.iter().skip(MAX_LISTED_CAUSES).map(|(_, failures)| failures.len()).sum();
     if others > 0 {
-        parts.push(format!("{others} to {} other causes", causes.len() - MAX_LISTED_CAUSES));
+        parts.push(format!("{others} more with other causes"));
     }
     format!("{} of {all} requests failed: {}", requests.failed, parts.join("; "))
 }
@@ -75,7 +75,7 @@ mod tests {
         let requests = Requests { failed: failures.len(), failures, succeeded, ..Requests::default() };
         let expected = "7 of 100 requests failed: 3 attributed to a gap (first at 2.0 s: refused); \
                         1 attributed to c (first at 6.0 s: reset); 1 attributed to d (first at 6.0 s: reset); \
-                        1 attributed to e (first at 6.0 s: reset); 1 to 1 other causes";
+                        1 attributed to e (first at 6.0 s: reset); 1 more with other causes";
         assert_eq!(summary(&requests), expected);
     }
 }
