@@ -109,6 +109,12 @@ impl Browser {
         self.call("Emulation.setDeviceMetricsOverride", metrics).await.map(drop)
     }
 
+    /// Sets the languages that the browser asks for, as in an `Accept-Language` header.
+    pub async fn prefer_languages(&self, languages: &str) -> anyhow::Result<()> {
+        let agent = json!({"userAgent": "test", "acceptLanguage": languages});
+        self.call("Emulation.setUserAgentOverride", agent).await.map(drop)
+    }
+
     async fn call(&self, method: &str, params: Value) -> anyhow::Result<Value> {
         let mut connection = self.connection.lock().await;
         let id = connection.next_id;

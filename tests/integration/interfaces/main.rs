@@ -17,6 +17,7 @@ mod kubectl;
 mod kubectl_flags;
 mod large_input;
 mod layout;
+mod lessons;
 mod manifest_pairs;
 mod mock_github;
 mod other_cluster;

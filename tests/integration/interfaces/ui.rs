@@ -12,6 +12,8 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
 
+use crate::lessons::Viewer;
+
 /// The number of steps that have a button in the UI's guided lesson.
 const STEPS: usize = 14;
 
@@ -59,7 +61,7 @@ pub async fn open_command(ctl: &Ctl, args: &str) -> anyhow::Result<Option<(UiSer
 }
 
 /// Waits until the lesson pauses at `step`.
-async fn wait_for_step(browser: &Browser, step: usize) -> anyhow::Result<()> {
+pub async fn wait_for_step(browser: &Browser, step: usize) -> anyhow::Result<()> {
     browser
         .wait_until(&format!("document.querySelector('[data-phase=Reading] h2')?.innerText.startsWith('{step}. ')"))
         .await
@@ -80,6 +82,8 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
     let (dir, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach").await.unwrap();
     let Some((_server, browser)) = open_ui(&ctl).await.unwrap() else { return };
+    let link = browser.evaluate("document.querySelector('#gallery').href").await.unwrap();
+    let viewer = Viewer::watch(link.as_str().unwrap()).await.unwrap();
     browser.click("#lesson [value=begin]").await.unwrap();
     for step in 1..=STEPS {
         wait_for_step(&browser, step).await.unwrap();
@@ -102,6 +106,10 @@ async fn chapter_lesson_can_be_completed_in_the_browser() {
     wait_for_step(&browser, STEPS + 1).await.unwrap();
     browser.wait_for_text("complete: 3 of 3 run v1").await.unwrap();
     browser.wait_until(&format!("!({})", exists(".dead, #faults li"))).await.unwrap();
+    let received = viewer.received_until(&format!("<h2>{}. ", STEPS + 1)).await.unwrap();
+    for private in ["<form", "$ squall", "-n squall-lesson", "--update-period", ".yaml", "app=kubia"] {
+        assert!(!received.contains(private), "a read-only viewer received {private}");
+    }
 
     // Clicking a mark on the timeline shows the processes and requests at that moment. This also works in a saved
     // recording that is opened without a server.
@@ -189,13 +197,18 @@ impl Session {
         raw(&self.host, &get(&format!("{}{path}", self.path), &self.cookie)).await
     }
 
-    /// Returns the current page, as the first event of the live stream.
-    pub async fn live(&self) -> anyhow::Result<String> {
+    /// Opens the live stream.
+    pub async fn stream(&self) -> anyhow::Result<Lines<BufReader<TcpStream>>> {
         let mut stream = BufReader::new(TcpStream::connect(&self.host).await?);
         stream
             .write_all(get(&format!("{}live", self.path), &self.cookie).replace("HOST", &self.host).as_bytes())
             .await?;
-        let mut lines = stream.lines();
+        Ok(stream.lines())
+    }
+
+    /// Returns the current page, as the first event of the live stream.
+    pub async fn live(&self) -> anyhow::Result<String> {
+        let mut lines = self.stream().await?;
         loop {
             let line = lines.next_line().await?.context("the stream ended")?;
             if line.starts_with("data: ") {

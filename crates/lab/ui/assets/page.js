@@ -33,6 +33,13 @@ function goLive() {
     document.body.classList.add("offline");
     notify(document.body.dataset.lost ?? "", "problem");
   };
+  stream.addEventListener("refused", (event) => {
+    const refused = stream;
+    refused?.close();
+    document.body.classList.add("offline");
+    notify(event.data, "problem");
+    setTimeout(() => stream === refused && goLive(), 3_000);
+  });
   stream.onmessage = (event) => {
     if (document.body.classList.contains("offline")) notify("");
     document.body.classList.remove("offline");
@@ -121,6 +128,9 @@ async function submitForm(form, button) {
   victim?.classList.add("dying");
   if (card.contains(form)) card.hidePopover();
   form.reset();
+  if (body.has("lesson")) ignoreSecondTap();
+  // The lesson's first step replaces the list of lessons, but at the top of the page.
+  if (form.matches(".choice form")) for (const box of document.querySelectorAll("html, aside")) box.scrollTop = 0;
   const wantsOutput = form.matches("#console > form") || /^(logs|describe) /.test(body.get("run") ?? "");
   expandOutput(null);
   if (wantsOutput) awaitsOutputAfter = commands?.firstElementChild?.id ?? "";
@@ -136,6 +146,12 @@ async function submitForm(form, button) {
     element("console", HTMLDetailsElement).open = true;
     element("run", HTMLInputElement).scrollIntoView({ block: "start" });
   }
+}
+
+/** The button of a lesson's next step can appear under the finger between the two taps of a double tap. */
+function ignoreSecondTap() {
+  document.body.classList.add("tapped");
+  setTimeout(() => document.body.classList.remove("tapped"), 500);
 }
 
 /** Shows the output of one command in a large panel, or closes the panel. @param {Element | null} command */

@@ -27,20 +27,25 @@ impl Language {
         }
     }
 
-    /// Translates the description of a common fault.
+    /// Returns the language's tag, as in `?lang=ko`.
     #[must_use]
-    pub fn translate_fault(self, text: &str) -> String {
-        let known = [
-            ["not running", "실행 중이 아님"],
-            ["frozen", "일시 정지"],
-            [": cut", ": 끊김"],
-            [" ms late", "ms 지연"],
-            ["the cluster was stopped", "클러스터가 중지되었습니다"],
-            [" starts its members", " 명령으로 다시 시작합니다"],
-        ];
-        let translated =
-            known.into_iter().find_map(|end| Some([text.strip_suffix(end[0])?, self.select(end)].concat()));
-        translated.unwrap_or_else(|| text.to_owned())
+    pub const fn tag(self) -> &'static str {
+        self.select(["en", "ko"])
+    }
+
+    /// Returns the language that a browser prefers, from an `Accept-Language` header such as `de, ko-KR;q=0.9`.
+    #[must_use]
+    pub fn preferred(accept_language: &str) -> Self {
+        let weighted = accept_language.split(',').filter_map(|range| {
+            let (tag, parameter) = range.split_once(';').unwrap_or((range, "q=1"));
+            let primary = tag.trim().split('-').next()?;
+            let language =
+                [Self::English, Self::Korean].into_iter().find(|it| primary.eq_ignore_ascii_case(it.tag()))?;
+            let weight: f32 = parameter.trim().strip_prefix("q=")?.parse().ok()?;
+            (weight > 0.0).then_some((language, weight))
+        });
+        let best = weighted.reduce(|best, next| if next.1 > best.1 { next } else { best });
+        best.map(|(language, _)| language).unwrap_or_default()
     }
 }
 
@@ -55,3 +60,24 @@ macro_rules! localize {
 }
 
 pub(crate) use localize;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn browser_gets_the_first_language_that_the_ui_has() {
+        for (header, expected) in [
+            ("ko-KR,ko;q=0.9,en-US;q=0.8", "ko"),
+            ("en-US,en;q=0.9,ko;q=0.8", "en"),
+            ("de, KO;q=0.5", "ko"),
+            ("en;q=0.2, ko; q=0.3", "ko"),
+            ("ko,en", "ko"),
+            ("ko;q=0", "en"),
+            ("kok, ko;q=x, *", "en"),
+            ("", "en"),
+        ] {
+            assert_eq!(Language::preferred(header).tag(), expected, "{header}");
+        }
+    }
+}

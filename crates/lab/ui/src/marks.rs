@@ -66,10 +66,8 @@ impl MarkKind {
             Self::Down(name) => localize!(language, "{name} down", "{name} 다운"),
             Self::Frozen(name) => localize!(language, "{name} frozen", "{name} 일시 정지"),
             Self::Resumed(name) => localize!(language, "{name} is running again", "{name} 복구"),
-            Self::FaultInjected(fault) => language.translate_fault(fault),
-            Self::Healed(fault) => {
-                format!("{}: {}", language.select(["healed", "복구"]), language.translate_fault(fault))
-            }
+            Self::FaultInjected(fault) => fault.clone(),
+            Self::Healed(fault) => localize!(language, "healed: {fault}", "복구: {fault}"),
             Self::NodeLost(name) => localize!(language, "{name} marked not ready", "{name} NotReady 판정"),
             Self::NewLeader(name) => localize!(language, "{name} takes over", "{name} 리더 승계"),
             Self::Failures => localize!(language, "requests start failing", "요청 실패 시작"),

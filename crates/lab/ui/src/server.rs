@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use axum::extract::{DefaultBodyLimit, Extension, Form as Submitted, Path, Query, Request, State};
-use axum::http::{HeaderName, StatusCode, header};
+use axum::http::{HeaderMap, HeaderName, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse, Redirect, Response};
@@ -145,12 +145,14 @@ async fn require_session(State(state): State<Arc<AppState>>, request: Request, n
 #[derive(Deserialize)]
 struct OpenQuery {
     key: String,
+    lang: Option<Language>,
 }
 
-async fn open(State(state): State<Arc<AppState>>, Query(OpenQuery { key }): Query<OpenQuery>) -> Response {
+async fn open(State(state): State<Arc<AppState>>, Query(OpenQuery { key, lang }): Query<OpenQuery>) -> Response {
     let Some(cookie) = state.auth.redeem(&key) else { return forbidden(Rejection::Unauthenticated) };
     (state.on_link_used)(&state.auth.link());
-    ([(header::SET_COOKIE, cookie)], Redirect::to(&state.auth.path())).into_response()
+    let query = lang.map(|language| format!("?lang={}", language.tag())).unwrap_or_default();
+    ([(header::SET_COOKIE, cookie)], Redirect::to(&(state.auth.path() + &query))).into_response()
 }
 
 #[derive(Deserialize)]
@@ -172,8 +174,20 @@ struct ViewQuery {
 
 type ViewRequest = (State<Arc<AppState>>, Extension<Access>, Query<ViewQuery>);
 
-async fn document((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
-    let options = ViewOptions { language: query.lang, access };
+#[derive(Deserialize)]
+struct DocumentQuery {
+    lang: Option<Language>,
+}
+
+/// Serves the page in the language of the link, or else of the browser. Its further requests name that language.
+async fn document(
+    State(state): State<Arc<AppState>>,
+    Extension(access): Extension<Access>,
+    Query(DocumentQuery { lang }): Query<DocumentQuery>,
+    headers: HeaderMap,
+) -> Response {
+    let accepted = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    let options = ViewOptions { language: lang.unwrap_or_else(|| Language::preferred(accepted)), access };
     Html(page::document(options, Delivery::Served { read_only_link: &state.read_only_link }).into_string())
         .into_response()
 }
@@ -182,7 +196,13 @@ async fn live((State(state), Extension(access), Query(query)): ViewRequest) -> R
     let Ok(permit) =
         (access == Access::ReadOnly).then(|| state.read_only_permits.clone().try_acquire_owned()).transpose()
     else {
-        return (StatusCode::TOO_MANY_REQUESTS, "too many read-only viewers").into_response();
+        // A page cannot read the status or the body of a refused stream, so the reason is an event.
+        let reason = query.lang.select([
+            "Too many browsers are watching. This page will connect when one of them leaves.",
+            "접속한 브라우저가 너무 많습니다. 자리가 나면 자동으로 연결됩니다.",
+        ]);
+        let refusal = Ok::<_, axum::Error>(Event::default().event("refused").data(reason));
+        return Sse::new(futures_util::stream::iter([refusal])).into_response();
     };
     let viewer = Viewer::of(state.timeline.clone(), state.env.clone(), ViewOptions { language: query.lang, access });
     let updates = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {

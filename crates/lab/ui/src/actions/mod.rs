@@ -155,7 +155,7 @@ impl<'a> ActionRunner<'a> {
 
     fn kill(&self, matches: impl Fn(&Command) -> bool) -> anyhow::Result<String> {
         let line = self.commands.kill(matches)?;
-        self.state.timeline.mark(now(), MarkKind::Down(line.split(' ').next().unwrap_or_default().to_owned()));
+        self.state.timeline.mark(now(), MarkKind::Down("client".to_owned()));
         Ok(format!("killed squall {line}"))
     }
 

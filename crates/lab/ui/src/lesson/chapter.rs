@@ -9,7 +9,8 @@ use squall_cluster::{End, ProcessState, Role};
 use squall_lab::faults::ledger::{ActiveFault, Part};
 use squall_server::faults::Passage;
 
-use super::{SAMPLE, Step, StepAction, last_command};
+use super::manifests::{SAMPLE, sample};
+use super::{Step, StepAction, last_command};
 use crate::environment::Environment;
 use crate::view::{ClusterView, Deployment, Pod, PodState, tag};
 
@@ -40,7 +41,7 @@ pub fn files() -> [(&'static str, String); 5] {
             "kubia-rc-and-service-v1.yaml",
             include_str!("../../../../../examples/chapter/kubia-rc-and-service-v1.yaml").to_owned(),
         ),
-        (SAMPLE, include_str!("../../../../../examples/chapter/kubia-deployment-and-service-v1.yaml").to_owned()),
+        (SAMPLE, sample()),
         ("kubia-deployment-v1.yaml", deployment.to_owned()),
         ("kubia-deployment-slow-v1.yaml", with("  minReadySeconds: 20\n")),
         ("kubia-deployment-patient-v2.yaml", held.replace("kubia:v1", "kubia:v2")),

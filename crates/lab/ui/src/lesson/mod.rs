@@ -118,38 +118,3 @@ impl Progress {
 fn last_command<'a>(env: &'a Environment, prefix: &str) -> Option<&'a Command> {
     env.commands.iter().rev().find(|command| command.line.starts_with(prefix))
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn after(commands: &[(&str, &str, Option<i32>)]) -> Environment {
-        let command = |(line, output, code): &(&str, &str, _)| Command {
-            id: 0,
-            line: (*line).to_owned(),
-            output: (*output).to_owned(),
-            code: *code,
-        };
-        Environment { commands: commands.iter().map(command).collect(), ..Environment::default() }
-    }
-
-    #[test]
-    fn step_is_pressed_once_and_detects_lost_state() {
-        let view = ClusterView::default();
-        let tested = after(&[("test web.yaml --fixed fixed.yaml", "FIX (verified)\nFAIL", Some(1))]);
-        let mut progress = Progress::setting_up(Course::Manifests, 0);
-        assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
-        assert_eq!(progress.update(&view, &after(&[])), None);
-        assert_eq!((progress.press(), progress.press()), (Some(StepAction::Test), None));
-        progress.update(&view, &after(&[("test web.yaml --fixed fixed.yaml", "", None)]));
-        assert_eq!((progress.step, progress.phase()), (0, Phase::Doing));
-        progress.update(&view, &tested);
-        assert_eq!((progress.step, progress.phase()), (1, Phase::Reading));
-        progress.update(&view, &after(&[]));
-        assert_eq!((progress.step, progress.phase(), progress.press()), (1, Phase::Astray, None));
-
-        let mut again = Progress::setting_up(Course::Manifests, 1);
-        assert_eq!((again.update(&view, &after(&[])), again.phase()), (Some(StepAction::Test), Phase::SettingUp));
-        assert_eq!((again.update(&view, &tested), again.step, again.phase()), (None, 1, Phase::Reading));
-    }
-}

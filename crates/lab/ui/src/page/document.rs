@@ -26,7 +26,7 @@ pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
     ];
     html! {
         (DOCTYPE)
-        html lang=(language.select(["en", "ko"])) {
+        html lang=(language.tag()) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
@@ -69,7 +69,7 @@ fn menu(ViewOptions { language, access }: ViewOptions, delivery: Delivery<'_>) -
             @if let Delivery::Served { read_only_link } = delivery {
                 @if access == Access::Admin {
                     a id="gallery" href=(read_only_link) target="_blank" { (language.select(["Read-only link", "보기 전용 링크"])) }
-                    a href={ "recording?lang=" (language.select(["en", "ko"])) } download { (language.select(["Save recording", "녹화 저장"])) }
+                    a href={ "recording?lang=" (language.tag()) } download { (language.select(["Save recording", "녹화 저장"])) }
                 }
                 a href={ "?lang=" (language.select(["ko", "en"])) } lang=(language.select(["ko", "en"])) { (language.select(["한국어", "English"])) }
             }

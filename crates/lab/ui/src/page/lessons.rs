@@ -43,17 +43,27 @@ fn render_step(step: &Step, phase: Phase, ctx: &RenderContext<'_>) -> Markup {
         (Some(_), Course::Chapter) => ["Leave and clean up", "정리하고 나가기"],
         (Some(_), Course::Manifests) => ["Leave", "나가기"],
     };
+    let problem = match ctx.env.course.0 {
+        Course::Chapter => [
+            "The cluster is no longer in the state that this step needs.",
+            "상태가 바뀌어 이 단계를 이어 갈 수 없습니다.",
+        ],
+        Course::Manifests => [
+            "The test did not check the manifests. Its output says why.",
+            "매니페스트를 테스트하지 못했습니다. 이유는 출력에 나와 있습니다.",
+        ],
+    };
     html! {
         @match phase {
             Phase::Reading => p { (ctx.text(step.text)) },
             // The text describes the state before the button was pressed.
             Phase::Doing => p.soft { (ctx.text(step.text)) },
             Phase::SettingUp => p.soft { (ctx.text(["The cluster is being set up for this step…", "이 단계에 맞게 클러스터를 준비하는 중…"])) },
-            Phase::Astray => p.bad { (ctx.text(["The cluster is no longer in the state that this step needs.", "상태가 바뀌어 이 단계를 이어 갈 수 없습니다."])) },
+            Phase::Astray => p.bad { (ctx.text(problem)) },
         }
         @if let Some((label, action)) = step.button.filter(|_| matches!(phase, Phase::Reading | Phase::Doing)) {
-            @if let StepAction::Run(line) = action { p { code { "$ squall " (line) } } }
             @if ctx.can_act() {
+                @if let StepAction::Run(line) = action { p { code { "$ squall " (line) } } }
                 form.field method="post" action="do" {
                     @if action == StepAction::Test {
                         input name="word" type="text" placeholder="./k8s" aria-label=(ctx.text(["path of the manifests", "매니페스트 경로"]));

@@ -2,14 +2,14 @@
 //! controller-managers and below the client.
 
 use maud::{Markup, html};
-use squall_cluster::{MemberReport, ProcessState, Role};
-use squall_lab::faults::ledger::ActiveFault;
+use squall_cluster::{MemberReport, ProcessState, Role, own_name};
+use squall_lab::faults::ledger::{ActiveFault, Part};
 use squall_server::faults::Passage;
 
 use super::RenderContext;
 use super::region::Region;
 use super::wires::{CLIENT, STORE, faults_on};
-use crate::language::{Text, localize};
+use crate::language::{Language, Text, localize};
 use crate::view::PodState;
 
 /// The maximum number of faults that are listed. The rest are only counted.
@@ -137,8 +137,44 @@ pub fn faults(ctx: &RenderContext<'_>) -> Region {
 pub fn render_fault(fault: &ActiveFault, ctx: &RenderContext<'_>) -> Markup {
     // The pods themselves have a mark.
     let effect = if fault.entry.is_on_pods() && !fault.entry.is_armed() { String::new() } else { fault.effect() };
+    let korean = (ctx.language == Language::Korean).then(|| korean_effect(fault)).flatten();
     html! {
-        b { (ctx.language.translate_fault(&fault.entry.text)) }
-        @if !effect.is_empty() { span.soft { " (" (ctx.language.translate_fault(&effect)) ")" } }
+        @if let Some(effect) = korean {
+            b { (effect) } span.soft { " (" (korean_origin(fault)) ")" }
+        } @else {
+            b lang="en" { (fault.entry.text) }
+            @if !effect.is_empty() { span.soft lang="en" { " (" (effect) ")" } }
+        }
+    }
+}
+
+/// Says in Korean what a fault does to processes or links. Other effects are described only in English.
+fn korean_effect(fault: &ActiveFault) -> Option<String> {
+    if fault.is_stopped_cluster() {
+        return Some("클러스터가 중지되었습니다".to_owned());
+    }
+    let describe = |part: &Part| match (part.state, &part.link) {
+        (Some(ProcessState::Stopped), _) => Some(format!("{} 중지됨", part.member)),
+        (Some(ProcessState::Paused), _) => Some(format!("{} 일시 정지됨", part.member)),
+        (Some(ProcessState::Running), _) => Some(format!("{} 응답 없음", part.member)),
+        (None, Some(link)) if link.passage() != Passage::Open => Some("연결 끊김".to_owned()),
+        (None, Some(link)) if link.delay_ms > 0 => Some(format!("네트워크 {}ms 지연", link.delay_ms)),
+        (None, _) => None,
+    };
+    let mut effects = fault.parts.iter().map(describe).collect::<Option<Vec<_>>>()?;
+    effects.dedup();
+    (!effects.is_empty()).then(|| effects.join(", "))
+}
+
+/// Says where a fault comes from. An injected fault keeps the description that `fault list` prints.
+fn korean_origin(fault: &ActiveFault) -> Markup {
+    html! {
+        @if fault.is_stopped_cluster() {
+            (own_name()) " cluster up 명령으로 다시 시작하세요"
+        } @else if fault.entry.id == 0 && fault.parts.iter().all(|part| part.state.is_some()) {
+            "Squall이 주입한 장애가 아닙니다"
+        } @else {
+            span lang="en" { (fault.entry.text) }
+        }
     }
 }
