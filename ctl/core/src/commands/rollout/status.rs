@@ -59,8 +59,11 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
         };
         if args.undo_on_failure {
             line_error(&failure.text());
-            let live = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
-            undo::undo(context, live, 0, DryRun::None).await?;
+            let undo = async {
+                let live = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
+                undo::undo(context, live, 0, DryRun::None).await
+            };
+            failures.extend(undo.await.err());
             return Failure::all(failures).and(Err(Failure::silent()));
         }
         failures.push(failure.with_hint(hint(&resource)));
