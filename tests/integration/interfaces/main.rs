@@ -31,6 +31,7 @@ mod streams;
 mod swept_programs;
 mod tokens;
 mod ui;
+mod ui_faults;
 mod unprivileged_user;
 mod validation;
 mod webhooks;

@@ -5,7 +5,7 @@ use serde::Serialize;
 use squall_collections::Order;
 use squall_why::{Diagnosis, Target};
 
-use crate::candidate::CommandLine;
+use crate::candidate::{CommandLine, Form};
 use crate::judge::Verdict;
 use crate::operation::Operation;
 use crate::search::Attempt;
@@ -52,7 +52,7 @@ pub struct Report {
     /// The summary of the first fix, or else the first advice.
     pub(crate) remedy: Option<String>,
     /// The recommended fixes, which are alternatives. Verified fixes that keep the new version come first.
-    pub(crate) fixes: Vec<Fix>,
+    pub fixes: Vec<Fix>,
     /// The fixes that failed in the simulation.
     pub(crate) rejected_fixes: Vec<Fix>,
     /// Suggestions that have no command. They are never verified.
@@ -114,6 +114,9 @@ pub struct Fix {
     pub summary: String,
     /// The commands for a POSIX shell, in order. Run each only if the previous one succeeded.
     pub commands: Vec<String>,
+    /// Whether each command is one of the program alone, which needs no shell.
+    #[serde(skip)]
+    pub is_plain: bool,
     /// The commands that undo a temporary step later. They are not part of the verification.
     pub cleanup: Vec<Cleanup>,
     /// The drawbacks of the fix.
@@ -182,6 +185,8 @@ impl Report {
         let fixes = attempts.into_iter().map(|Attempt { candidate, verdict }| Fix {
             summary: candidate.steps.join(", and then "),
             commands: candidate.commands.iter().map(|command| command_line.format(command)).collect(),
+            is_plain: (candidate.commands.iter())
+                .all(|it| matches!(it.form, Form::Kubectl | Form::Wait | Form::Squall) && it.input.is_none()),
             cleanup: candidate
                 .cleanup
                 .into_iter()

@@ -9,6 +9,7 @@ const card = element("card", HTMLElement);
 
 /** The live stream; null while the past is shown. @type {EventSource | null} */
 let stream = null;
+let silenceTimer = 0;
 /** The ID of the latest request for a revision. A late response to an earlier request is ignored. */
 let latestRequest = 0;
 /** The element whose card is open. @type {Element | null} */
@@ -29,27 +30,40 @@ function goLive() {
   latestRequest += 1;
   stream?.close();
   stream = new EventSource(`live?lang=${language}`);
-  stream.onerror = () => {
-    document.body.classList.add("offline");
-    notify(document.body.dataset.lost ?? "", "problem");
-  };
+  stream.onerror = goOffline;
+  stream.addEventListener("alive", stayOnline);
   stream.addEventListener("refused", (event) => {
     const refused = stream;
     refused?.close();
+    clearTimeout(silenceTimer);
     document.body.classList.add("offline");
     notify(event.data, "problem");
     setTimeout(() => stream === refused && goLive(), 3_000);
   });
   stream.onmessage = (event) => {
-    if (document.body.classList.contains("offline")) notify("");
-    document.body.classList.remove("offline");
+    stayOnline();
     /** @type {Update} */
     const update = JSON.parse(event.data);
     setSlider(update, update.last);
     show(update.parts);
   };
   document.body.classList.remove("again");
-  showTime(Infinity);
+  shown = present;
+}
+
+/** Marks the page as stale, unless it shows the past. */
+function goOffline() {
+  if (!stream) return;
+  document.body.classList.add("offline");
+  notify(document.body.dataset.lost ?? "", "problem");
+}
+
+/** Notes a sign of life from the server, which sends one every two seconds. */
+function stayOnline() {
+  if (document.body.classList.contains("offline")) notify("");
+  document.body.classList.remove("offline");
+  clearTimeout(silenceTimer);
+  silenceTimer = setTimeout(goOffline, 6_000);
 }
 
 /** Sends a request, and throws the response text if the status is an error. @param {string} path @param {RequestInit} [init] */
@@ -69,7 +83,7 @@ async function showRevision(revision, more = "") {
   stream = null;
   document.body.classList.add("again");
   setSlider(frame, frame.revision);
-  showTime(frame.time);
+  shown = frame;
   show(frame.parts);
   return !frame.isEnd;
 }
@@ -84,7 +98,7 @@ source = {
 
 /** Fills the card, and refreshes it while it is open. @param {Element} thing @param {number} cardId */
 async function fillCard(thing, cardId) {
-  const moment = stream ? "" : `&revision=${slider.value}&time=${shownTime}`;
+  const moment = stream ? "" : `&revision=${slider.value}&time=${shown.time}`;
   const key = encodeURIComponent(thing.getAttribute("data-thing") ?? "");
   const markup = await (await request(`card?lang=${language}&key=${key}${moment}`)).text();
   if (cardId !== latestCard) return;
@@ -108,7 +122,7 @@ let latestCard = 0;
 /** Opens the card for the target of an event. @param {Event} event */
 function openCard(event) {
   const thing = closestTo(event, "[data-thing]");
-  if (thing) fillCard(thing, (latestCard += 1)).catch(showError);
+  if (thing && !closestTo(event, "form")) fillCard(thing, (latestCard += 1)).catch(showError);
 }
 
 card.addEventListener("beforetoggle", (event) => {
@@ -144,7 +158,7 @@ async function submitForm(form, button) {
   }
   if (wantsOutput) {
     element("console", HTMLDetailsElement).open = true;
-    element("run", HTMLInputElement).scrollIntoView({ block: "start" });
+    element("run", HTMLInputElement).scrollIntoView({ block: "nearest" });
   }
 }
 

@@ -1,7 +1,7 @@
 // @ts-check
 // Plays a recording. Each frame contains the elements that differ from the previous frame.
 
-/** @type {{time: number, parts: Parts}[]} */
+/** @type {(Mark & {parts: Parts})[]} */
 const recorded = JSON.parse(element("frames", HTMLScriptElement).text);
 /** The index of the frame that is shown. */
 let current = -1;
@@ -12,20 +12,19 @@ async function showFrame(index) {
   for (const frame of recorded.slice(index > current ? current + 1 : 0, index + 1)) show(frame.parts);
   current = index;
   slider.value = String(index);
-  showTime(recorded[index].time);
+  shown = recorded[index];
   return true;
 }
 
 /** @param {Mark} mark */
 function frameOf(mark) {
-  return recorded.findIndex((frame) => frame.time >= mark.time);
+  return recorded.findIndex((frame) => compare(frame, mark) >= 0);
 }
 
 source = {
   seek: showFrame,
   step: (by) => showFrame(current + by),
-  // Show the mark's own time: its frame ends slightly later, and adjacent marks are found by time.
-  jump: async (mark) => (await showFrame(frameOf(mark))) && showTime(mark.time),
+  jump: (mark) => showFrame(frameOf(mark)),
   position: frameOf,
   frameInterval: 250,
 };

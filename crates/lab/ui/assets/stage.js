@@ -34,8 +34,10 @@ const tip = element("tip", HTMLElement);
 
 /** @type {FrameSource | undefined} */
 let source;
-/** The time that is shown, or Infinity for the live view. */
-let shownTime = Infinity;
+/** The live view, which comes after every mark. @type {Mark} */
+const present = { revision: Infinity, time: Infinity };
+/** The point that is shown. */
+let shown = present;
 /** The ID of the current playback. Incrementing it stops the playback loop. */
 let playbackId = 0;
 let noticeTimer = 0;
@@ -108,12 +110,27 @@ function layOut() {
     const middle = [0, 1].map((axis) => (a[axis] + 3 * b[axis] + 3 * c[axis] + d[axis]) / 8);
     wire.querySelector("text")?.setAttribute("transform", `translate(${middle})`);
   }
-  const [first, last] = [Number(slider.min), Number(slider.max)];
-  for (const { button, mark } of marks()) {
+  layOutMarks();
+}
+
+/** Puts each mark at its place on the slider, and moves neighbors apart until none covers another. */
+function layOutMarks() {
+  const [first, last, width] = [Number(slider.min), Number(slider.max), element("marks", HTMLElement).clientWidth];
+  const all = marks().map(({ button, mark }) => {
     const share = ((source?.position(mark) ?? 0) - first) / Math.max(last - first, 1);
-    button.hidden = share < 0;
-    button.style.left = `${Math.min(share, 1) * 100}%`;
-  }
+    return { button, left: Math.min(share, 1) * width };
+  });
+  for (const { button, left } of all) button.hidden = left < 0;
+  const visible = all.filter(({ left }) => left >= 0);
+  const gap = Math.min(16, width / visible.length);
+  visible.reduce((limit, mark) => (mark.left = Math.max(mark.left, limit)) + gap, 0);
+  visible.reduceRight((limit, mark) => (mark.left = Math.min(mark.left, limit)) - gap, width);
+  for (const { button, left } of visible) Object.assign(button.style, { left: `${left - gap / 2}px`, width: `${gap}px` });
+}
+
+/** Compares two points of the timeline. @param {Mark} one @param {Mark} other */
+function compare(one, other) {
+  return one.revision - other.revision || one.time - other.time;
 }
 
 /**
@@ -135,8 +152,7 @@ function curve(from, to, over) {
 /** Returns the marks of the slider, oldest first. */
 function marks() {
   const buttons = [...element("marks", HTMLElement).querySelectorAll("button")];
-  const all = buttons.map((button) => ({ button, mark: { revision: Number(button.dataset.revision), time: Number(button.dataset.time) } }));
-  return all.sort((one, other) => one.mark.time - other.mark.time);
+  return buttons.map((button) => ({ button, mark: { revision: Number(button.dataset.revision), time: Number(button.dataset.time) } }));
 }
 
 /** Positions a popup below an element, or above it if there is no space. @param {HTMLElement} popup @param {Element} anchor */
@@ -168,13 +184,6 @@ function showError(error) {
   stopPlayback();
   // fetch throws a TypeError when the server is unreachable.
   notify(error instanceof TypeError ? (document.body.dataset.lost ?? "") : String(error), "problem");
-}
-
-/** @param {number} time */
-function showTime(time) {
-  shownTime = time;
-  const isKnown = time > 0 && time < Infinity;
-  element("shown", HTMLOutputElement).value = isKnown ? new Date(time).toLocaleTimeString("en-GB") : "";
 }
 
 function stopPlayback() {
@@ -218,11 +227,11 @@ async function togglePresentation() {
 
 /** The buttons by element ID, each with its keyboard shortcut. @type {[id: string, key: string, action: () => Promise<void>][]} */
 const controls = [
-  ["earlier", "[", () => jump(marks().reverse().find(({ mark }) => mark.time < shownTime))],
+  ["earlier", "[", () => jump(marks().reverse().find(({ mark }) => compare(mark, shown) < 0))],
   ["previous", "ArrowLeft", () => stepFrame(-1)],
   ["play", " ", togglePlayback],
   ["next", "ArrowRight", () => stepFrame(1)],
-  ["later", "]", () => jump(marks().find(({ mark }) => mark.time > shownTime))],
+  ["later", "]", () => jump(marks().find(({ mark }) => compare(mark, shown) > 0))],
   ["talk", "f", togglePresentation],
 ];
 for (const [id, , action] of controls) element(id, HTMLButtonElement).addEventListener("click", () => action().catch(showError));

@@ -2,25 +2,61 @@
 //! and load.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::path::Path;
 use std::sync::Arc;
 
-use squall_client::Client;
-use squall_cluster::{Cluster, Lifetime, MULTI_NODE, MemberName, MemberReport, ProcessState, Role};
-use squall_lab::faults::ledger::{ActiveFault, Part, active_faults};
+use squall_cluster::{MULTI_NODE, MemberName, MemberReport, ProcessState, Role};
+use squall_lab::faults::ledger::{ActiveFault, Part};
 use squall_why::Explanation;
 
 use crate::load::Period;
 
-/// The explanations from `squall why`, by workload UID. Each is paired with the workload's fingerprint, a hash of the
-/// state that was explained.
-pub type Explanations = Arc<BTreeMap<String, (u64, Explanation)>>;
+/// The explanations from `squall why`, by workload UID.
+pub type Explanations = Arc<BTreeMap<String, Explained>>;
+
+/// Why a workload has stalled.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Explained {
+    /// The workload's fingerprint, a hash of the state that was explained.
+    pub fingerprint: u64,
+    pub explanation: Explanation,
+    /// The fix that `squall why` recommends first, once it is known.
+    pub fix: Option<Fix>,
+}
+
+/// A fix with its commands.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Fix {
+    pub summary: String,
+    pub commands: Vec<String>,
+    pub trade_offs: Vec<String>,
+    /// Whether the command box can run the commands.
+    pub is_plain: bool,
+    /// Whether the fix has worked in a simulated copy of the cluster.
+    pub is_verified: bool,
+}
+
+/// Whether the timeline has the cluster's current objects.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Freshness {
+    #[default]
+    Current,
+    /// The cluster has made writes that the timeline has not received.
+    Behind,
+    /// The cluster was deleted. Another one may have its directory now.
+    Removed,
+}
 
 /// The state outside the store at one point in time.
 #[derive(Debug, Clone, Default)]
 pub struct Environment {
     /// Every member, which is one process of the cluster.
     pub members: Vec<MemberReport>,
+    /// Whether this is a point of the past at which only the faults are known, and not the states of the members.
+    pub is_unrecorded: bool,
+    /// Whether the objects that are shown with this environment are current.
+    pub freshness: Freshness,
+    /// The process that drives each unfinished `rolling-update`, by the UID of its new ReplicationController.
+    pub update_clients: BTreeMap<String, Option<u32>>,
     /// Every active fault.
     pub faults: Vec<ActiveFault>,
     /// The Forbidden errors for the kinds that the user may not read. This applies only to clusters that Squall does
@@ -101,16 +137,26 @@ pub struct Load {
 }
 
 impl Environment {
-    /// Polls the members of the cluster in `dir`. The cluster is reopened each time, because it may have been scaled.
-    pub async fn poll(dir: &Path, client: &Client) -> anyhow::Result<Self> {
-        let cluster = Cluster::open(dir, Lifetime::Detached)?;
-        let (members, faults) = tokio::join!(cluster.member_reports(client), active_faults(&cluster));
-        Ok(Self { members, faults, ..Self::default() })
+    /// Returns the environment of a point at which nothing was recorded about these members.
+    pub(crate) fn unrecorded(members: &[MemberName]) -> Self {
+        let state = ProcessState::Running;
+        let report = |&member| MemberReport { member, state, pid: None, usage: None, role: "", status: None, lag: 0 };
+        Self { members: members.iter().map(report).collect(), is_unrecorded: true, ..Self::default() }
     }
 
-    /// Returns the running leader among the members of a role. An apiserver must also have a quorum.
+    /// Returns the newest revision that an apiserver has reported, or 0.
+    pub(crate) fn revision(&self) -> u64 {
+        self.members.iter().filter_map(|report| Some(report.status.as_ref()?.revision)).max().unwrap_or(0)
+    }
+
+    /// Returns the running leader among the members of a role. Nobody leads unless the apiservers have a quorum.
     #[must_use]
     pub fn leader(&self, role: Role) -> Option<&MemberReport> {
+        // The states of processes are more recent than their roles.
+        let apiservers = || self.of_role(Role::Apiserver);
+        if apiservers().filter(|report| report.state == ProcessState::Running).count() * 2 <= apiservers().count() {
+            return None;
+        }
         let leads = |report: &&MemberReport| {
             let has_quorum = report.status.as_ref().is_none_or(|status| status.ready);
             report.role == "leader" && report.state == ProcessState::Running && has_quorum
@@ -165,7 +211,7 @@ impl Environment {
         let member = |report: &MemberReport| {
             (report.member, report.state, report.role, report.status.as_ref().map(|status| (status.term, status.ready)))
         };
-        let fault = |it: &ActiveFault| (it.entry.name.clone(), it.entry.from, it.entry.victims.len(), it.parts.len());
+        let fault = |it: &ActiveFault| (it.entry.name.clone(), it.entry.state, it.entry.victims.len(), it.parts.len());
         self.members.iter().map(member).eq(other.members.iter().map(member))
             && self.faults.iter().map(fault).eq(other.faults.iter().map(fault))
     }

@@ -3,9 +3,9 @@
 //! These modules hold the state:
 //! - `timeline` stores the changes from the journal, which is the apiserver's record of every write.
 //! - `marks` picks out the notable changes, and `view` is the state at one revision.
-//! - `environment` holds what the store does not know, such as processes and faults. `history` records the environment
-//!   over time.
-//! - `member_poller` and `stalled` keep the environment current.
+//! - `environment` holds what the store does not know, such as processes and faults. `present` publishes it.
+//! - `member_poller`, `stalled`, `update_clients` and `commands` keep the environment current.
+//! - `history` has its past, with the faults of `fault_history`.
 //! - `load` sends requests to a Service, and `recorded_load` has those of an earlier run.
 //!
 //! These modules render the state:
@@ -24,7 +24,9 @@
 mod abbreviation;
 mod actions;
 mod auth;
+mod commands;
 mod environment;
+mod fault_history;
 mod form;
 mod history;
 mod language;
@@ -33,6 +35,7 @@ mod load;
 mod marks;
 mod member_poller;
 mod page;
+mod present;
 mod recorded_load;
 mod recording;
 mod server;
@@ -41,6 +44,7 @@ mod status_line;
 pub mod summary;
 pub mod terminal;
 mod timeline;
+mod update_clients;
 pub mod view;
 mod viewer;
 mod web;

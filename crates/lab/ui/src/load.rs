@@ -20,9 +20,9 @@ use crate::view::{ClusterView, Pod, PodState};
 pub const RATE: u32 = 100;
 /// The length of a period in milliseconds. Requests are counted per period.
 pub const PERIOD: i64 = 500;
-/// The number of periods that count as recent. In the newest `GRACE_PERIODS` of them, a pending request does not yet
-/// count as lost.
-const RECENT_PERIODS: usize = 6;
+/// The number of periods that count as recent. One of the newest `GRACE_PERIODS` counts only once its requests have ended.
+/// In the others, a pending request is lost.
+pub const RECENT_PERIODS: usize = 6;
 const GRACE_PERIODS: usize = 2;
 /// The maximum number of distinct pods and failure reasons tracked per period.
 const MAX_TRACKED: usize = 48;
@@ -133,8 +133,6 @@ pub struct Recent<'a> {
     pub failed: BTreeMap<&'a str, usize>,
     /// The number of requests that failed, or that have waited too long.
     pub lost: usize,
-    /// The successful requests of periods whose other requests may still be lost. They would make the loss look smaller.
-    pub premature: usize,
     /// For each pod that has responded, whether its last response succeeded.
     pub pods: BTreeMap<&'a str, bool>,
 }
@@ -144,10 +142,10 @@ impl<'a> Recent<'a> {
     pub fn of(periods: &'a VecDeque<Period>) -> Self {
         let mut recent = Self::default();
         for (age, period) in periods.iter().rev().take(RECENT_PERIODS).enumerate().rev() {
-            recent.lost += period.failed + if age < GRACE_PERIODS { 0 } else { period.waiting() };
             if age < GRACE_PERIODS && period.waiting() > 0 {
-                recent.premature += period.succeeded.values().sum::<usize>();
+                continue;
             }
+            recent.lost += period.failed + period.waiting();
             for (version, count) in &period.succeeded {
                 *recent.succeeded.entry(version).or_default() += count;
             }
@@ -169,8 +167,18 @@ impl<'a> Recent<'a> {
         match (self.lost, self.served()) {
             (0, _) => 0,
             (_, 0) => 100,
-            (lost, served) => (lost * 100 / (lost + served - self.premature)).clamp(1, 99),
+            (lost, served) => (lost * 100 / (lost + served)).clamp(1, 99),
         }
+    }
+
+    /// Returns the percentage of the requests that each version served. With the lost ones, they add up to 100.
+    pub fn percent_served(&self) -> impl Iterator<Item = (&'a str, usize)> {
+        let (all, percent, mut sum) = (self.served().max(1), 100 - self.percent_lost(), 0);
+        let rounded = move |count: usize| (count * percent + all / 2) / all;
+        self.succeeded.iter().map(move |(version, count)| {
+            sum += count;
+            (*version, rounded(sum) - rounded(sum - count))
+        })
     }
 }
 
@@ -248,5 +256,16 @@ mod tests {
         assert_eq!(percent(&[period(49, 1), period(50, 0), period(50, 0)]), 1, "a single failure is visible");
         assert_eq!(percent(&[period(1, 49), period(0, 50), period(0, 50)]), 99, "a single success is visible");
         assert_eq!(percent(&[period(0, 50)]), 100);
+    }
+
+    #[test]
+    fn percentages_add_up() {
+        for (v1, v2, lost) in
+            (1..20).flat_map(|v1| (0..20).flat_map(move |v2| [0, 1, 7, 500].map(|lost| (v1, v2, lost))))
+        {
+            let recent = Recent { succeeded: [("v1", v1), ("v2", v2)].into(), lost, ..Recent::default() };
+            let served: usize = recent.percent_served().map(|(_, percent)| percent).sum();
+            assert_eq!(served + recent.percent_lost(), 100, "{recent:?}");
+        }
     }
 }

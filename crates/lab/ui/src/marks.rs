@@ -2,23 +2,32 @@
 
 use std::collections::VecDeque;
 
-use squall_cluster::MemberName;
+use squall_cluster::{MemberName, Role};
 use squall_journal::Change;
 
 use crate::abbreviation::short_version;
 use crate::language::{Language, localize};
-use crate::view::{ClusterView, tag};
+use crate::view::{ClusterView, PodState, tag};
 
-/// The maximum number of marks that are retained.
+/// The maximum number of marks that are retained. Those of injected faults come from the ledger, and have no limit.
 const MAX_MARKS: usize = 200;
+/// Pods that a user deletes within this many milliseconds share a mark.
+const DELETION_WINDOW_MS: i64 = 1_000;
+
+/// A point on the timeline. The revision decides the order, because a fault can skew the clock that dates writes. The
+/// time orders what happens between two writes.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Stamp {
+    /// The revision of the store.
+    pub revision: u64,
+    /// The time, in Unix milliseconds.
+    pub time: i64,
+}
 
 /// An event on the timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
-    /// The revision of the store at that time.
-    pub revision: u64,
-    /// The time, in Unix milliseconds.
-    pub time: i64,
+    pub at: Stamp,
     pub kind: MarkKind,
 }
 
@@ -27,16 +36,14 @@ pub struct Mark {
 pub enum MarkKind {
     /// A workload started to roll out a version.
     Rollout { name: String, version: String },
-    /// A member, node or command stopped.
-    Down(String),
-    /// A member or a node was frozen.
-    Frozen(String),
-    /// A member or node is running again.
-    Resumed(String),
-    /// A fault other than a stopped or frozen process was injected. Holds its description.
-    FaultInjected(String),
-    /// A fault was healed. Holds its description.
-    Healed(String),
+    /// A fault started. Holds its description.
+    FaultStarted(String),
+    /// A fault ended. Holds its description.
+    FaultEnded(String),
+    /// A user killed a command of the UI.
+    ClientKilled,
+    /// A user deleted this pod.
+    PodDeleted(String),
     /// The cluster marked a node as not ready.
     NodeLost(String),
     /// A member became the leader.
@@ -46,12 +53,22 @@ pub enum MarkKind {
 }
 
 impl MarkKind {
+    /// Returns whether the event is a write, whose time comes from the clock of an apiserver.
+    pub const fn is_write(&self) -> bool {
+        match self {
+            Self::Rollout { .. } | Self::PodDeleted(_) | Self::NodeLost(_) => true,
+            // A poll reports an election too, but only the journal knows those before the UI started.
+            Self::NewLeader(member) => matches!(member.role, Role::ControllerManager),
+            Self::FaultStarted(_) | Self::FaultEnded(_) | Self::ClientKilled | Self::Failures => false,
+        }
+    }
+
     /// Returns the CSS class and the symbol for the event.
     pub const fn class_and_symbol(&self) -> (&'static str, &'static str) {
         match self {
             Self::Rollout { .. } => ("rollout", "▲"),
-            Self::Down(_) | Self::Frozen(_) | Self::FaultInjected(_) | Self::NodeLost(_) => ("fault", "✕"),
-            Self::Resumed(_) | Self::Healed(_) => ("healed", "✓"),
+            Self::FaultStarted(_) | Self::ClientKilled | Self::PodDeleted(_) | Self::NodeLost(_) => ("fault", "✕"),
+            Self::FaultEnded(_) => ("healed", "✓"),
             Self::NewLeader(_) => ("takeover", "★"),
             Self::Failures => ("failures", "!"),
         }
@@ -63,11 +80,10 @@ impl MarkKind {
             Self::Rollout { name, version } => {
                 localize!(language, "{name} rolls out {version}", "{name} {version} 롤아웃")
             }
-            Self::Down(name) => localize!(language, "{name} down", "{name} 다운"),
-            Self::Frozen(name) => localize!(language, "{name} frozen", "{name} 일시 정지"),
-            Self::Resumed(name) => localize!(language, "{name} is running again", "{name} 복구"),
-            Self::FaultInjected(fault) => fault.clone(),
-            Self::Healed(fault) => localize!(language, "healed: {fault}", "복구: {fault}"),
+            Self::FaultStarted(fault) => fault.clone(),
+            Self::FaultEnded(fault) => localize!(language, "ended: {fault}", "종료: {fault}"),
+            Self::ClientKilled => localize!(language, "client killed", "클라이언트 강제 종료"),
+            Self::PodDeleted(name) => localize!(language, "{name} deleted", "{name} 삭제"),
             Self::NodeLost(name) => localize!(language, "{name} marked not ready", "{name} NotReady 판정"),
             Self::NewLeader(name) => localize!(language, "{name} takes over", "{name} 리더 승계"),
             Self::Failures => localize!(language, "requests start failing", "요청 실패 시작"),
@@ -108,14 +124,15 @@ impl Marks {
         (self.all.get(last)?.kind == *kind).then_some(last)
     }
 
-    /// Applies a change to `view`. Adds a mark if the change starts a rollout, marks a node as not ready, or comes from
-    /// a new leader.
+    /// Applies a change to `view`. Adds a mark if the change starts a rollout, marks a node as not ready, is a user's
+    /// deletion of a pod, or comes from a new leader.
     pub fn apply(&mut self, change: &Change, view: &mut ClusterView) {
         let key = &change.key;
         let revision = view.deployments.get(key).map_or(0, |item| item.revision);
         let image = view.sets.get(key).map(|set| set.image.clone());
         let hash = rollout_hash(view, key).map(str::to_owned);
         let was_ready = view.nodes.get(key).is_some_and(|node| node.is_ready);
+        let pod = view.pods.get(key).filter(|pod| pod.state != PodState::Terminating).map(|pod| pod.name.clone());
         view.put(key, change.value.as_ref().map(|value| &*value.bytes));
 
         let rollout =
@@ -128,7 +145,9 @@ impl Marks {
         let has_new_hash = hash.zip(rollout_hash(view, key)).is_some_and(|(old, new)| old != new);
         let argo = has_new_hash.then(|| view.apps().into_iter().find(|app| app.key == &**key)).flatten();
         let node = view.nodes.get(key).filter(|node| was_ready && !node.is_ready);
+        let is_deleted = view.pods.get(key).is_none_or(|pod| pod.state == PodState::Terminating);
         let found = [
+            pod.filter(|_| is_deleted && self.is_new_deletion(change)).map(MarkKind::PodDeleted),
             self.takeover(change),
             deployment.map(|item| rollout(&item.name, &item.image)),
             set.map(|set| rollout(&set.name, &set.image)),
@@ -136,8 +155,15 @@ impl Marks {
             node.map(|node| MarkKind::NodeLost(node.name.clone())),
         ];
         for kind in found.into_iter().flatten() {
-            self.add(Mark { revision: change.revision, time: change.author.time_ms, kind });
+            self.add(Mark { at: Stamp { revision: change.revision, time: change.author.time_ms }, kind });
         }
+    }
+
+    fn is_new_deletion(&self, Change { author, .. }: &Change) -> bool {
+        let is_shared = |last: &Mark| {
+            matches!(last.kind, MarkKind::PodDeleted(_)) && (author.time_ms - last.at.time).abs() < DELETION_WINDOW_MS
+        };
+        author.elected.is_none() && !author.user.starts_with("system:") && !self.all.back().is_some_and(is_shared)
     }
 
     fn takeover(&mut self, change: &Change) -> Option<MarkKind> {
@@ -179,9 +205,12 @@ mod tests {
             marks.apply(&Change { revision, key, previous: None, value, author }, &mut view);
         }
         // Polling observes the same leader change a little later.
-        marks.add(Mark { revision: 7, time: 0, kind: MarkKind::NewLeader("controller-manager-1".parse().unwrap()) });
-        let described =
-            marks.all().into_iter().map(|mark| format!("{} {}", mark.revision, mark.kind.describe(Language::English)));
+        let at = Stamp { revision: 7, time: 0 };
+        marks.add(Mark { at, kind: MarkKind::NewLeader("controller-manager-1".parse().unwrap()) });
+        let described = marks
+            .all()
+            .into_iter()
+            .map(|mark| format!("{} {}", mark.at.revision, mark.kind.describe(Language::English)));
         assert_eq!(
             described.collect::<Vec<_>>(),
             ["3 web rolls out v2", "6 web rolls out v1", "7 controller-manager-1 takes over"]

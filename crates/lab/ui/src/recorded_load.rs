@@ -58,16 +58,16 @@ impl RecordedLoad {
         let mut history = History::default();
         if let Some((first, _)) = self.requests.first() {
             let load = Some(Load { service: self.service.clone(), is_replayed: true, ..Load::default() });
-            history.record(*first, &Environment { load, ..Environment::default() });
+            history.record(timeline.estimate(*first), &Environment { load, ..Environment::default() });
         }
         for period in self.requests.chunk_by(|(one, _), (next, _)| one / PERIOD == next / PERIOD) {
             let records = period
                 .iter()
                 .flat_map(|(time, error)| [(*time, None), (*time, Some((error.clone().map_or(Ok(()), Err), None)))]);
-            let outage = timeline.with_revision(timeline.revision_at(period[0].0), |view, _| {
+            let outage = timeline.with_revision(timeline.estimate(period[0].0).revision, |view, _| {
                 history.count(records.collect(), &Backends::of(view, &self.service), None)
             });
-            outage.into_iter().for_each(|time| timeline.mark(time, MarkKind::Failures));
+            outage.into_iter().for_each(|time| timeline.mark(timeline.estimate(time), MarkKind::Failures));
         }
         history
     }

@@ -3,9 +3,11 @@
 use maud::{PreEscaped, html};
 use parking_lot::Mutex;
 use serde_json::json;
+use squall_collections::Order;
 
 use crate::history::History;
 use crate::language::Language;
+use crate::marks::Stamp;
 use crate::page::{Access, ClientState, Delivery, Moment, RenderContext, ViewOptions, document};
 use crate::timeline::Timeline;
 
@@ -28,18 +30,22 @@ const MAX_FRAMES: usize = 1_200;
 /// Renders the recording. This can be slow.
 pub fn record(timeline: &Timeline, history: &Mutex<History>, language: Language) -> String {
     let options = ViewOptions { language, access: Access::ReadOnly };
-    let marks = timeline.marks();
+    let marks = history.lock().marks(timeline);
     let mut client = ClientState::default();
-    let mut times = timeline.times();
-    times.extend(history.lock().times());
-    let frame = |time| {
-        let env = history.lock().at(time);
-        timeline.with_revision(timeline.revision_at(time), |view, _| {
-            let parts = client.diff(RenderContext::of(view, &env, Moment::Past(None, None), options).regions(&marks));
-            json!({"time": time, "parts": parts})
+    let mut stamps = thin_out(history.lock().stamps(timeline));
+    // Each mark has a frame of its own, however short its event was.
+    stamps.extend(marks.iter().map(|mark| mark.at));
+    stamps.order_by_key(|at| *at);
+    stamps.dedup();
+    let frame = |at: Stamp| {
+        let env = history.lock().at(at);
+        timeline.with_revision(at.revision, |view, _| {
+            let moment = Moment::Past { time: at.time, change: None, unseen: None };
+            let parts = client.diff(RenderContext::of(view, &env, moment, options).regions(&marks));
+            json!({"revision": at.revision, "time": at.time, "parts": parts})
         })
     };
-    let frames = json!(frame_times(times).into_iter().map(frame).collect::<Vec<_>>());
+    let frames = json!(stamps.into_iter().map(frame).collect::<Vec<_>>());
     let [(_, style), (_, morph), (_, diagram_script), _] = ASSETS;
     let inside = html! {
         style { (PreEscaped(style)) }
@@ -50,13 +56,13 @@ pub fn record(timeline: &Timeline, history: &Mutex<History>, language: Language)
     document(options, Delivery::File { inline_assets: &inside, policy: POLICY }).into_string()
 }
 
-/// Returns the frame times: the end of each interval in which something changed. A long timeline is thinned out evenly,
-/// but always keeps its last frame.
-fn frame_times(mut times: Vec<i64>) -> Vec<i64> {
-    times.iter_mut().for_each(|time| *time += FRAME_INTERVAL_MS - 1 - time.rem_euclid(FRAME_INTERVAL_MS));
-    times.sort_unstable();
-    times.dedup();
-    times.iter().rev().step_by(times.len().div_ceil(MAX_FRAMES).max(1)).rev().copied().collect()
+/// Returns the last point of each interval in which something changed. A long timeline is thinned out evenly, but always
+/// keeps its last point.
+fn thin_out(mut stamps: Vec<Stamp>) -> Vec<Stamp> {
+    stamps.order_by_key(|at| *at);
+    let interval = |at: &Stamp| at.time.div_euclid(FRAME_INTERVAL_MS);
+    let last = Vec::from_iter(stamps.chunk_by(|one, next| interval(one) == interval(next)).filter_map(<[_]>::last));
+    last.iter().rev().step_by(last.len().div_ceil(MAX_FRAMES).max(1)).rev().map(|at| **at).collect()
 }
 
 #[cfg(test)]
@@ -65,7 +71,11 @@ mod tests {
 
     #[test]
     fn frame_times_skip_idle_periods_and_are_bounded() {
-        assert_eq!(frame_times(vec![90_000, 10, 249, 250]), [249, 499, 90_249]);
+        let frame_times = |times: Vec<i64>| {
+            let stamps = times.into_iter().map(|time| Stamp { revision: 1, time }).collect();
+            Vec::from_iter(thin_out(stamps).into_iter().map(|at| at.time))
+        };
+        assert_eq!(frame_times(vec![90_000, 10, 249, 250]), [249, 250, 90_000]);
         let long = frame_times((0..1_000_000).collect());
         assert!(long.len() <= MAX_FRAMES && long.last() == Some(&999_999), "{}", long.len());
     }

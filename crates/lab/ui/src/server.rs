@@ -28,6 +28,7 @@ use crate::environment::Environment;
 use crate::form::Form;
 use crate::history::History;
 use crate::language::Language;
+use crate::marks::Stamp;
 use crate::page::{self, Access, ClientState, Delivery, Moment, RenderContext, ViewOptions};
 use crate::recording::{ASSETS, record};
 use crate::timeline::Timeline;
@@ -35,8 +36,8 @@ use crate::viewer::Viewer;
 
 /// The maximum size of a form, in bytes.
 const MAX_FORM_BYTES: usize = 16 << 10;
-/// The keep-alive interval. Without keep-alive messages, a proxy or browser may close an idle stream.
-const KEEP_ALIVE: Duration = Duration::from_secs(10);
+/// The longest silence of a live stream. By this, a page notices a server that has stopped without closing the stream.
+const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// How long a card waits for an explanation from `why`.
 const EXPLAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// The content security policy: no external resources, and no scripts but the page's own.
@@ -54,7 +55,7 @@ pub struct AppState {
     /// The changes of the store.
     pub timeline: Arc<Timeline>,
     /// The past states of processes, faults and load.
-    pub history: parking_lot::Mutex<History>,
+    pub history: Arc<parking_lot::Mutex<History>>,
     /// The current state of processes, faults and load.
     pub env: watch::Receiver<Environment>,
     /// Sends user actions to the action runner.
@@ -204,12 +205,14 @@ async fn live((State(state), Extension(access), Query(query)): ViewRequest) -> R
         let refusal = Ok::<_, axum::Error>(Event::default().event("refused").data(reason));
         return Sse::new(futures_util::stream::iter([refusal])).into_response();
     };
-    let viewer = Viewer::of(state.timeline.clone(), state.env.clone(), ViewOptions { language: query.lang, access });
+    let options = ViewOptions { language: query.lang, access };
+    let viewer = Viewer::of(state.timeline.clone(), state.history.clone(), state.env.clone(), options);
     let updates = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
         let updates = viewer.next().await?;
         Some((Event::default().json_data(updates), (viewer, permit)))
     });
-    Sse::new(updates).keep_alive(KeepAlive::new().interval(KEEP_ALIVE)).into_response()
+    let keep_alive = KeepAlive::new().interval(KEEP_ALIVE).event(Event::default().event("alive").data("{}"));
+    Sse::new(updates).keep_alive(keep_alive).into_response()
 }
 
 async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query(query)): ViewRequest) -> Response {
@@ -223,13 +226,13 @@ async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query
     };
     run_blocking(move || {
         let range = state.timeline.range();
-let marks = state.timeline.marks();
-let options = ViewOptions { language: query.lang, access };
-        state.render_at(target.unwrap_or(revision), query.time, options, |ctx, revision, time| {
-            let first = range.start();
-let last = range.end();
-let parts = ClientState::default().diff(ctx.regions(&marks));
-            Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": target.is_none(), "parts": parts}))
+        let (first, last) = (range.start(), range.end());
+        let marks = state.history.lock().marks(&state.timeline);
+        let options = ViewOptions { language: query.lang, access };
+        state.render_at(target.unwrap_or(revision), query.time, options, |ctx, Stamp { revision, time }| {
+            let parts = ClientState::default().diff(ctx.regions(&marks));
+            let is_end = target.is_none();
+            Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": is_end, "parts": parts}))
         })
     })
     .await
@@ -248,7 +251,7 @@ async fn card((State(state), Extension(access), Query(query)): ViewRequest) -> R
         let render_card =
             |ctx: &RenderContext<'_>| Html(page::card(ctx, &query.key, explanation.as_ref()).into_string());
         if let Some(revision) = query.revision {
-            return state.render_at(revision, query.time, options, |ctx, _, _| render_card(ctx));
+            return state.render_at(revision, query.time, options, |ctx, _| render_card(ctx));
         }
         let env = state.env.borrow().clone();
         state.timeline.with_latest(|view| render_card(&RenderContext::of(view, &env, Moment::Now, options)))
@@ -268,26 +271,25 @@ async fn run_blocking<T: IntoResponse + Send + 'static>(render: impl FnOnce() ->
 }
 
 impl AppState {
-    /// Calls `render` with three arguments: the context at `revision`, the revision that is actually shown, and its
-    /// time. The shown revision differs if `revision` is outside the retained range.
+    /// Calls `render` with the context at `revision`, and with the point that is shown. That point has another revision
+    /// if `revision` is outside the retained range.
     fn render_at<T>(
         &self,
         revision: u64,
         time: Option<i64>,
         options: ViewOptions,
-        render: impl FnOnce(&RenderContext<'_>, u64, i64) -> T,
+        render: impl FnOnce(&RenderContext<'_>, Stamp) -> T,
     ) -> T {
         self.timeline.with_revision(revision, |view, change| {
-            let failure = self.history.lock().failure.filter(|(revision, _)| *revision == view.revision);
-            let time =
-                time.or(failure.map(|(_, time)| time)).or(change.map(|change| change.author.time_ms)).unwrap_or(0);
-            let env = self.history.lock().at(time);
-            let unseen = self.timeline.unseen(view.revision);
-            render(
-                &RenderContext::of(view, &env, Moment::Past(change, unseen.as_deref()), options),
-                view.revision,
-                time,
-            )
+            let (revision, history) = (view.revision, self.history.lock());
+            let written = change.map(|change| history.correct(Stamp { revision, time: change.author.time_ms }));
+            let usual = history.failure.filter(|failure| failure.revision == revision).or(written);
+            let at = Stamp { revision, time: time.or(usual.map(|at| at.time)).unwrap_or(0) };
+            let env = history.at(at);
+            drop(history);
+            let unseen = self.timeline.unseen(revision);
+            let moment = Moment::Past { time: at.time, change, unseen: unseen.as_deref() };
+            render(&RenderContext::of(view, &env, moment, options), at)
         })
     }
 }

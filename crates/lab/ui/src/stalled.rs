@@ -1,16 +1,21 @@
 //! Finds stalled workloads, and gets their explanations from the `squall_why` crate. A workload is stalled if it is
-//! incomplete and has not changed between two checks.
+//! incomplete and has not changed between two checks. Its fix follows later, because verifying that takes a simulation.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use squall_api::Object;
 use squall_client::Client;
+use squall_cluster::own_name;
+use squall_remedy::{CommandLine, Report, skip_verification, verify};
+use squall_why::Reason;
 use tokio::sync::watch;
 
-use crate::environment::Explanations;
+use crate::environment::{Explained, Explanations, Fix};
 use crate::timeline::Timeline;
-use crate::view::{ClusterView, WorkloadPhase};
+use crate::view::{App, ClusterView, WorkloadPhase};
 
 /// The minimum time between queries for explanations. After `MAX_EXPLANATION_AGE`, an explanation is refreshed even if
 /// nothing changed.
@@ -19,9 +24,25 @@ const MAX_EXPLANATION_AGE: Duration = Duration::from_secs(15);
 /// A query of a large cluster is slow, so the delay before the next query is this multiple of the last query's
 /// duration.
 const QUERY_BACKOFF_FACTOR: u32 = 10;
+/// The number of stalled workloads for which a fix is looked for.
+const MAX_FIXES: usize = 8;
+const VERIFICATION_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Queries `why` whenever a workload has stalled, and publishes the explanations.
+/// The stalled workloads that need a fix, each with its fingerprint.
+type Unfixed = Vec<(Object, u64)>;
+
+/// Queries `why` whenever a workload has stalled, and publishes the explanations with their fixes.
 pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations: &watch::Sender<Explanations>) {
+    let (unfixed, receiver) = watch::channel(Unfixed::new());
+    tokio::join!(explain(timeline, client, explanations, &unfixed), find_fixes(client, explanations, receiver));
+}
+
+async fn explain(
+    timeline: &Timeline,
+    client: &Client,
+    explanations: &watch::Sender<Explanations>,
+    unfixed: &watch::Sender<Unfixed>,
+) {
     let mut before = BTreeMap::new();
     let mut delay = MIN_QUERY_INTERVAL;
     let mut last_checked = None;
@@ -42,11 +63,20 @@ pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations:
             let start = Instant::now();
             match squall_why::survey(client, "", Timestamp::now()).await {
                 Ok(stuck) => {
-                    let known = stuck.into_iter().filter_map(|(object, explanation)| {
-                        let (uid, fingerprint) = incomplete.get_key_value(&object.meta().uid)?;
-                        Some((uid.clone(), (*fingerprint, explanation)))
-                    });
-                    explanations.send_replace(Explanations::new(known.collect()));
+                    let (mut known, mut needy) = (BTreeMap::new(), Unfixed::new());
+                    for (object, explanation) in stuck {
+                        let Some((uid, &fingerprint)) = incomplete.get_key_value(&object.meta().uid) else { continue };
+                        let earlier = explanations.borrow().get(uid).cloned().filter(|earlier| {
+                            (earlier.fingerprint, &earlier.explanation.remedy) == (fingerprint, &explanation.remedy)
+                        });
+                        if explanation.remedy.is_some() && needy.len() < MAX_FIXES {
+                            needy.push((object, fingerprint));
+                        }
+                        let fix = earlier.and_then(|earlier| earlier.fix);
+                        known.insert(uid.clone(), Explained { fingerprint, explanation, fix });
+                    }
+                    explanations.send_replace(Explanations::new(known));
+                    unfixed.send_replace(needy);
                 }
                 Err(error) => tracing::debug!(%error, "failed to explain stalled workloads"),
             }
@@ -57,8 +87,56 @@ pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations:
     }
 }
 
+/// Adds a fix to each explanation that lacks one.
+async fn find_fixes(
+    client: &Client,
+    explanations: &watch::Sender<Explanations>,
+    mut unfixed: watch::Receiver<Unfixed>,
+) {
+    while unfixed.changed().await.is_ok() {
+        let workloads = unfixed.borrow_and_update().clone();
+        for (object, fingerprint) in workloads {
+            let uid = &object.meta().uid;
+            let lacks_fix = |it: &&Explained| it.fingerprint == fingerprint && it.fix.is_none();
+            if explanations.borrow().get(uid).filter(lacks_fix).is_none() {
+                continue;
+            }
+            match best_fix(client, &object).await {
+                Ok(fix) => explanations.send_modify(|all| {
+                    if let Some(explained) = Arc::make_mut(all).get_mut(uid).filter(|it| it.fingerprint == fingerprint)
+                    {
+                        explained.fix = fix;
+                    }
+                }),
+                Err(error) => tracing::debug!(%error, "failed to find a fix"),
+            }
+        }
+    }
+}
+
+/// Returns the fix that `squall why` would print first.
+async fn best_fix(client: &Client, object: &Object) -> Result<Option<Fix>, squall_client::Error> {
+    let diagnosis = squall_why::diagnose(client, object, Timestamp::now()).await?;
+    let attempts = match diagnosis.reason {
+        // An update with a live client also rests between two pods.
+        Reason::RollingUpdate => skip_verification(&diagnosis, "its client may still run"),
+        _ => verify(client.into(), &diagnosis, VERIFICATION_TIMEOUT).await,
+    };
+    let mut report = Report::new(&diagnosis, "");
+    let program = vec![own_name().to_owned()];
+    report.set_fixes(attempts, &CommandLine { program, flags: Vec::new(), implicit_kubeconfig: None });
+    Ok(report.fixes.into_iter().next().map(|fix| Fix {
+        is_verified: fix.is_verified(),
+        is_plain: fix.is_plain,
+        summary: fix.summary,
+        commands: fix.commands,
+        trade_offs: fix.trade_offs,
+    }))
+}
+
 /// Returns the fingerprints of the incomplete workloads, by UID. A fingerprint is a hash of a workload's state.
 fn incomplete_workloads(view: &ClusterView) -> BTreeMap<String, u64> {
-    let incomplete = view.apps().into_iter().filter(|app| app.phase != WorkloadPhase::Complete);
+    let is_incomplete = |app: &App<'_>| app.phase != WorkloadPhase::Complete || app.update_target.is_some();
+    let incomplete = view.apps().into_iter().filter(is_incomplete);
     incomplete.map(|app| (app.uid.to_owned(), app.fingerprint())).collect()
 }

@@ -3,14 +3,14 @@
 //! The status is based on the pods' states first. An explanation from [`stalled`](crate::stalled) is used only
 //! while the workload stays unchanged.
 
-use squall_lab::faults::ledger::ActiveFault;
+use squall_lab::faults::ledger::{ActiveFault, Nature};
 use squall_why::{Explanation, Reason};
 
 use crate::abbreviation::short_version;
-use crate::environment::Environment;
+use crate::environment::{Environment, Fix};
 use crate::language::{Language, Text, localize};
 use crate::load::Recent;
-use crate::view::{App, PodState, WorkloadPhase};
+use crate::view::{App, Pod, PodState, WorkloadPhase};
 
 /// The problems that do not resolve by themselves, as `(gate, description)`. A gate is the name that `squall why` gives
 /// to a problem.
@@ -25,6 +25,10 @@ const CAUSES: [(Reason, Text); 9] = [
     (Reason::EarlierTemplate, ["a broken old pod is not replaced", "고장 난 이전 파드가 교체되지 않음"]),
     (Reason::NewTemplate, ["a new pod does not become ready", "새 파드가 준비되지 않음"]),
 ];
+
+/// The problems that no fault causes.
+const OWN_CAUSES: [Reason; 5] =
+    [Reason::Image, Reason::Config, Reason::SchedulingGates, Reason::ReplicaFailure, Reason::Claim];
 
 /// The severity of a status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,14 +62,25 @@ pub struct StatusLine<'a> {
     pub text: String,
     /// The explanation from `why` for this state.
     pub explanation: Option<&'a Explanation>,
+    /// Its fix, with the commands.
+    pub fix: Option<&'a Fix>,
 }
 
 impl<'a> StatusLine<'a> {
     /// Describes a workload's status. `requests` are the recent requests to its pods, if any.
     pub fn of(app: &App<'_>, env: &'a Environment, requests: Option<&Recent<'_>>, language: Language) -> Self {
-        let current = env.explanations.get(app.uid).filter(|(fingerprint, _)| *fingerprint == app.fingerprint());
-        let explanation = current.map(|(_, explanation)| explanation);
-        let (severity, text) = match cause(app, explanation, language) {
+        let current = env.explanations.get(app.uid).filter(|explained| explained.fingerprint == app.fingerprint());
+        let explanation = current.map(|explained| &explained.explanation);
+        let fix = current.and_then(|explained| explained.fix.as_ref());
+        let (cause, harm) = (cause(app, explanation, language), hidden_problem(app, env, requests, language));
+        let is_own = cause.is_some() && has_own_problem(app, env, explanation);
+        if let Some(fault) = env.faults.iter().find(|fault| !is_own && does_harm(fault, app, env, requests)) {
+            let (fault, state) = (&fault.entry.name, harm.unwrap_or_else(|| progress(app, language).1));
+            let text = localize!(language, "hit by the fault {fault}: {state}", "장애 {fault}의 영향: {state}");
+            // The explanation would blame the workload.
+            return Self { severity: Severity::Bad, text, explanation: None, fix: None };
+        }
+        let (severity, text) = match cause {
             Some(cause) => (Severity::Bad, localize!(language, "stuck: {cause}", "멈춤: {cause}")),
             None => progress(app, language),
         };
@@ -75,18 +90,7 @@ impl<'a> StatusLine<'a> {
             }
             _ => text,
         };
-        let has_hit = |fault: &&ActiveFault| {
-            app.pods.iter().any(|pod| fault.hits_pod(&pod.namespace, &pod.name) || fault.hits_node(&pod.node))
-        };
-        if let Some(fault) = env.faults.iter().find(has_hit).map(|fault| &fault.entry.name) {
-            let state = hidden_problem(app, env, requests, language).unwrap_or_else(|| progress(app, language).1);
-            let text = localize!(language, "hit by the fault {fault}: {state}", "장애 {fault}의 영향: {state}");
-            // The explanation would blame the workload.
-            return Self { severity: Severity::Bad, text, explanation: None };
-        }
-        let Some(harm) = hidden_problem(app, env, requests, language) else {
-            return Self { severity, text, explanation };
-        };
+        let Some(harm) = harm else { return Self { severity, text, explanation, fix } };
         let text = match severity {
             Severity::Good if app.desired > 0 => localize!(language, "complete, but {harm}", "완료됐지만 {harm}"),
             Severity::Bad => localize!(language, "{text}, and {harm}", "{text}, {harm}"),
@@ -94,7 +98,7 @@ impl<'a> StatusLine<'a> {
                 localize!(language, "{text}, but {harm}", "{text}, 단 {harm}")
             }
         };
-        Self { severity: Severity::Bad, text, explanation }
+        Self { severity: Severity::Bad, text, explanation, fix }
     }
 
     /// Returns the explanation from `squall why` without its countdown, because a countdown would go stale on the
@@ -108,6 +112,33 @@ impl<'a> StatusLine<'a> {
     pub fn remedy(&self) -> Option<String> {
         self.explanation.filter(|_| self.severity <= Severity::Held)?.remedy.clone()
     }
+}
+
+fn hits(fault: &ActiveFault, pod: &Pod) -> bool {
+    fault.hits_pod(&pod.namespace, &pod.name) || fault.hits_node(&pod.node)
+}
+
+/// Returns whether a stuck workload would be stuck without the faults too. A delay keeps no pod from starting.
+fn has_own_problem(app: &App<'_>, env: &Environment, explanation: Option<&Explanation>) -> bool {
+    let is_hit = |pod: &Pod| env.faults.iter().any(|fault| fault.entry.nature != Nature::Delay && hits(fault, pod));
+    let mut unready = app.pods.iter().filter(|pod| matches!(pod.state, PodState::Unready | PodState::Failing));
+    explanation.and_then(|explanation| explanation.gate).is_some_and(|gate| OWN_CAUSES.contains(&gate))
+        || unready.any(|pod| !pod.node.is_empty() && !is_hit(pod))
+}
+
+/// Returns whether a pod that a fault has hit is broken, or may be what loses requests.
+fn does_harm(fault: &ActiveFault, app: &App<'_>, env: &Environment, requests: Option<&Recent<'_>>) -> bool {
+    let has_unanswered = requests.is_some_and(|recent| recent.lost > recent.failed.values().sum());
+    let is_broken = |pod: &Pod| {
+        let returns_errors = requests.is_some_and(|recent| recent.pods.get(pod.name.as_str()) == Some(&false));
+        pod.state != PodState::Ready || env.is_down(&pod.node) || returns_errors
+    };
+    let mut victims = app.pods.iter().filter(|pod| hits(fault, pod));
+    victims.any(|pod| match fault.entry.nature {
+        Nature::Delay => has_unanswered && pod.state == PodState::Ready,
+        Nature::Freeze => true,
+        Nature::Outage | Nature::Instant => has_unanswered || is_broken(pod),
+    })
 }
 
 /// Returns why a workload is stuck.
@@ -238,7 +269,7 @@ mod tests {
     use squall_api::core::v1::Pod;
 
     use super::*;
-    use crate::environment::Explanations;
+    use crate::environment::{Explained, Explanations};
     use crate::view::ClusterView;
 
     /// Returns a view of a three-replica Deployment that is updating to v2. It has one ready pod for each entry of
@@ -304,13 +335,46 @@ mod tests {
     }
 
     #[test]
+    fn fault_is_blamed_only_for_what_it_causes() {
+        use Nature::{Delay, Freeze, Outage};
+        let (blamed, crashing) = ("hit by the fault f: ", "stuck: a pod has the status");
+        // The pods p0 to p2 run v1. The new pod p3 fails, unless the row has no gate.
+        for (nature, victim, gate, expected) in [
+            (Delay, "p0", Some(Reason::Image), "stuck: the image cannot be pulled"),
+            (Outage, "p3", Some(Reason::Image), "stuck: the image cannot be pulled"),
+            (Delay, "p3", Some(Reason::Surge), crashing),
+            (Freeze, "p0", Some(Reason::Surge), crashing),
+            (Outage, "p3", Some(Reason::CrashLoop), blamed),
+            (Delay, "p0", None, "rolling out v2"),
+            (Outage, "p0", None, "rolling out v2"),
+            (Freeze, "p0", None, blamed),
+        ] {
+            let mut view = view(&[1, 1, 1, 2], &json!({}));
+            let new = view.pods.get_mut("pods/3").unwrap();
+            (new.node, new.state) =
+                ("node-0".to_owned(), if gate.is_some() { PodState::Failing } else { PodState::Ready });
+            let explanation = Explanation { gate, ..Explanation::default() };
+            let explained = Explained { fingerprint: view.apps()[0].fingerprint(), explanation, fix: None };
+            let entry = json!({"name": "f", "nature": nature, "from": 0, "harm": {"pods": [format!("/{victim}")]}});
+            let env = Environment {
+                faults: vec![ActiveFault::recorded(serde_json::from_value(entry).unwrap())],
+                explanations: Explanations::new([("d".to_owned(), explained)].into()),
+                ..Environment::default()
+            };
+            let text = status_text(&view, &env, None);
+            assert!(text.starts_with(expected), "{nature:?} on {victim} with {gate:?}: {text}");
+        }
+    }
+
+    #[test]
     fn explanation_applies_only_while_fingerprint_matches() {
         let stuck = view(&[1, 1, 1], &json!({}));
         let missing = Some(squall_why::Target::new(squall_api::Kind::ConfigMap, "default", "settings"));
-        let explanation = (
-            stuck.apps()[0].fingerprint(),
-            Explanation { gate: Some(Reason::Config), missing, ..Explanation::default() },
-        );
+        let explanation = Explained {
+            fingerprint: stuck.apps()[0].fingerprint(),
+            explanation: Explanation { gate: Some(Reason::Config), missing, ..Explanation::default() },
+            fix: None,
+        };
         let env = Environment {
             explanations: Explanations::new([("d".to_owned(), explanation)].into()),
             ..Environment::default()

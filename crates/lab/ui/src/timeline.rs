@@ -13,7 +13,7 @@ use squall_journal::{Change, Player, Step};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::marks::{Mark, MarkKind, Marks};
+use crate::marks::{Mark, MarkKind, Marks, Stamp};
 use crate::view::ClusterView;
 
 /// The default size limit for the changes in a timeline, in bytes.
@@ -81,10 +81,9 @@ impl Timeline {
         self.updates.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    /// Adds a mark for an event outside the store. `time` is in Unix milliseconds.
-    pub(crate) fn mark(&self, time: i64, kind: MarkKind) {
-        let revision = self.revision_at(time);
-        lock(&self.log).marks.add(Mark { revision, time, kind });
+    /// Adds a mark for an event outside the store.
+    pub(crate) fn mark(&self, at: Stamp, kind: MarkKind) {
+        lock(&self.log).marks.add(Mark { at, kind });
     }
 
     /// Returns the marks, oldest first.
@@ -97,21 +96,19 @@ impl Timeline {
         lock(&self.log).last_visible_revision
     }
 
-    /// Returns the times at which the view changed, oldest first.
-    pub(crate) fn times(&self) -> Vec<i64> {
+    /// Returns the writes that changed the view, oldest first, with the times that their authors gave.
+    pub(crate) fn visible_writes(&self) -> Vec<Stamp> {
         let log = lock(&self.log);
-        log.changes
-            .iter()
-            .filter(|change| ClusterView::shows(&change.key))
-            .map(|change| change.author.time_ms)
-            .collect()
+        let visible = log.changes.iter().filter(|change| ClusterView::shows(&change.key));
+        visible.map(|change| Stamp { revision: change.revision, time: change.author.time_ms }).collect()
     }
 
-    /// Returns the last revision written at or before `time`.
-    pub(crate) fn revision_at(&self, time: i64) -> u64 {
+    /// Places a time by the times of the writes. A skewed clock misleads this, so it is only for what has no revision.
+    pub(crate) fn estimate(&self, time: i64) -> Stamp {
         let log = lock(&self.log);
         let written = log.changes.partition_point(|change| change.author.time_ms <= time);
-        written.checked_sub(1).and_then(|last| log.changes.get(last)).map_or(0, |change| change.revision)
+        let last = written.checked_sub(1).and_then(|last| log.changes.get(last));
+        Stamp { revision: last.map_or(0, |change| change.revision), time }
     }
 
     /// Returns a counter that increases with each change.

@@ -3,12 +3,15 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::watch;
 
-use crate::environment::Environment;
+use crate::environment::{Environment, Freshness};
+use crate::history::History;
 use crate::page::{ClientState, Moment, RenderContext, ViewOptions};
 use crate::timeline::Timeline;
+use crate::view::ClusterView;
 
 /// The minimum time between updates.
 const MIN_UPDATE_INTERVAL: Duration = Duration::from_millis(100);
@@ -31,6 +34,7 @@ pub struct Update {
 /// The state of one browser's live stream.
 pub struct Viewer {
     timeline: Arc<Timeline>,
+    history: Arc<Mutex<History>>,
     updates: watch::Receiver<u64>,
     env: watch::Receiver<Environment>,
     options: ViewOptions,
@@ -45,10 +49,16 @@ pub struct Viewer {
 
 impl Viewer {
     /// Creates the stream for a browser that has not received anything yet.
-    pub fn of(timeline: Arc<Timeline>, env: watch::Receiver<Environment>, options: ViewOptions) -> Self {
+    pub fn of(
+        timeline: Arc<Timeline>,
+        history: Arc<Mutex<History>>,
+        env: watch::Receiver<Environment>,
+        options: ViewOptions,
+    ) -> Self {
         Self {
             updates: timeline.updates(),
             timeline,
+            history,
             env,
             options,
             client: ClientState::default(),
@@ -74,10 +84,12 @@ impl Viewer {
             let start = Instant::now();
             self.last_visible_revision = self.timeline.last_visible_revision();
             let env = self.env.borrow_and_update().clone();
-            let marks = self.timeline.marks();
-            let regions = self
-                .timeline
-                .with_latest(|view| RenderContext::of(view, &env, Moment::Now, self.options).regions(&marks));
+            let marks = self.history.lock().marks(&self.timeline);
+            let render = |view: &ClusterView| RenderContext::of(view, &env, Moment::Now, self.options).regions(&marks);
+            let regions = match env.freshness {
+                Freshness::Removed => render(&ClusterView::default()),
+                Freshness::Current | Freshness::Behind => self.timeline.with_latest(render),
+            };
             let parts = self.client.diff(regions);
             let range = self.timeline.range();
             self.render_time = Some(start.elapsed());

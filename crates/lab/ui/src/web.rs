@@ -4,14 +4,19 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use anyhow::ensure;
+use parking_lot::Mutex;
 use squall_cluster::Cluster;
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
-use crate::actions::{ActionRunner, SharedState};
+use crate::actions::perform_actions;
 use crate::auth::Auth;
+use crate::commands::Commands;
 use crate::environment::{Environment, Explanations};
+use crate::lesson;
+use crate::marks::Stamp;
 use crate::member_poller::poll_members;
+use crate::present::Present;
 use crate::recorded_load::RecordedLoad;
 use crate::server::{AppState, bind, serve};
 use crate::stalled::explain_stalled;
@@ -90,21 +95,42 @@ impl Ui {
             read_only_link,
             read_only_permits: Arc::new(Semaphore::new(MAX_READ_ONLY_VIEWERS)),
             timeline: Arc::new(Timeline::with_max_bytes(DEFAULT_MAX_BYTES)),
-            history: parking_lot::Mutex::default(),
+            history: Arc::default(),
             env,
             actions,
             client: client.clone(),
             on_link_used: Box::new(opened),
         });
         let timeline = &*state.timeline;
-        let history = &state.history;
-        let runner = ActionRunner::new(
-            self.cluster,
-            SharedState { timeline, history, processes, poll_now: &poll_now, explanations },
-        )?;
+        let history = &*state.history;
+        // The apiserver of a replay took no part in the run that it shows.
+        if !self.cluster.options().read_only {
+            history.lock().members = self.cluster.members();
+        }
+        let present = Present {
+            cluster: &self.cluster,
+            timeline,
+            history,
+            processes,
+            poll_now: &poll_now,
+            explanations,
+            commands: Mutex::new(Commands::with(&lesson::files())?),
+            load: Mutex::default(),
+            lesson: Mutex::default(),
+            changed: Notify::new(),
+        };
+        let following = async {
+            let error = timeline.follow(client.journal(0, true)).await;
+            if self.cluster.check_present().is_err() {
+                // The page goes on, to say that its cluster was removed.
+                std::future::pending::<()>().await;
+            }
+            error
+        };
         let serving = async {
             if let Some(recorded) = self.recorded {
-                history.lock().failure = Some((recorded.failure_revision, recorded.failure_time));
+                history.lock().failure =
+                    Some(Stamp { revision: recorded.failure_revision, time: recorded.failure_time });
                 let replayed = recorded.into_history(timeline).await;
                 history.lock().replayed = Some(Box::new(replayed));
             }
@@ -112,10 +138,11 @@ impl Ui {
         };
         tokio::select! {
             served = serving => served,
-            error = timeline.follow(client.journal(0, true)) => Err(error.into()),
+            error = following => Err(error.into()),
             () = poll_members(&dir, &client, &processes_sender, &poll_now) => Ok(()),
             () = explain_stalled(timeline, &client, &explanations_sender) => Ok(()),
-            () = runner.run_loop(requests, &env_sender) => Ok(()),
+            () = present.publish(&env_sender) => Ok(()),
+            () = perform_actions(&present, &client, requests) => Ok(()),
         }
     }
 }

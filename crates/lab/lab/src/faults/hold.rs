@@ -78,17 +78,27 @@ impl FaultKind for Hold {
     fn recognize(what: &What) -> Option<Effect> {
         let What::Watch(watch) = what else { return None };
         let effect = if watch.delay_ms == 0 { "held back".to_owned() } else { format!("{} ms late", watch.delay_ms) };
-        let text = format!("events of {} {} are {effect}", or_any(&watch.kind), or_any(&watch.object));
+        let text = format!("{} are {effect}", events(&watch.kind, &watch.object));
         Some(Effect { text, unit: Some(UNIT) })
     }
 }
 
-fn or_any(text: &str) -> &str {
-    if text.is_empty() { "any" } else { text }
+/// Describes the selected events, such as `events of Pod default/web`.
+fn events(kind: &str, object: &str) -> String {
+    match (kind, object) {
+        ("", "") => "watch events".to_owned(),
+        (kind, "") => format!("{kind} events"),
+        ("", object) => format!("events of {object}"),
+        (kind, object) => format!("events of {kind} {object}"),
+    }
 }
 
 impl Display for Hold {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} sees no events of {} {}", self.of, or_any(&self.kind), or_any(&self.object))
+        let events = events(&self.kind, &self.object);
+        match self.delay.is_zero() {
+            true => write!(f, "{} sees no {events}", self.of),
+            false => write!(f, "{} sees {events} late", self.of),
+        }
     }
 }

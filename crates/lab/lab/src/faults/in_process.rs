@@ -78,6 +78,8 @@ pub struct Injections {
     pub harm: Harm,
     /// Whether the fault is on links that clients depend on.
     pub affects_clients: bool,
+    /// The ends of each link. An empty end is any peer.
+    pub links: Vec<[String; 2]>,
 }
 
 impl Injections {
@@ -124,6 +126,7 @@ pub async fn inject(fault: &InProcessFault<'_>, name: &str, context: &FaultConte
         stops_runtime: fault.stopped_runtime().is_some(),
         harm,
         affects_clients: false,
+        links: Vec::new(),
     };
     let members = members.into_iter().filter(|member| member.role != Role::Runtime);
     for member in members.flat_map(|member| carriers(member, what)) {

@@ -70,6 +70,7 @@ pub async fn inject(
         unit: None,
         may_exit: false,
         affects_clients: affects_clients(&links, &members),
+        links: links.iter().map(|(from, to)| [text(*from), text(*to)]).collect(),
     };
     for (from, to) in links {
         let name = format!("{name}/{}", injections.all.len());

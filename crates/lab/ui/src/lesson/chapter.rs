@@ -31,7 +31,7 @@ const SERVICE: &str = "squall-lesson/kubia";
 /// times faster.
 const HOLD_MIN_READY_SECONDS: i32 = 864_000;
 
-/// Returns the manifests that the lessons use. They are also available to commands typed in the UI.
+/// Returns the manifests that the lessons use.
 pub fn files() -> [(&'static str, String); 5] {
     let deployment = include_str!("../../../../../examples/chapter/kubia-deployment-v1.yaml");
     let with = |fields: &str| deployment.replace("  replicas: 3\n", &format!("  replicas: 3\n{fields}"));

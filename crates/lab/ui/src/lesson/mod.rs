@@ -88,12 +88,14 @@ impl Progress {
     }
 
     /// Records that the user performed an action by hand. If that action matches the step's action, it counts as
-    /// pressing the button.
-    pub fn record_manual_action(&mut self, matches: impl Fn(StepAction) -> bool) {
+    /// pressing the button, and the result is true.
+    pub fn record_manual_action(&mut self, matches: impl Fn(StepAction) -> bool) -> bool {
         let mut pressed = *self;
-        if pressed.press().is_some_and(matches) {
+        let is_step = pressed.press().is_some_and(matches);
+        if is_step {
             *self = pressed;
         }
+        is_step
     }
 
     /// Records that the step's action failed. The user decides how to continue.
@@ -117,4 +119,34 @@ impl Progress {
 /// Returns the last command that starts with `prefix`.
 fn last_command<'a>(env: &'a Environment, prefix: &str) -> Option<&'a Command> {
     env.commands.iter().rev().find(|command| command.line.starts_with(prefix))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the environment after the lesson's first test has started, with its exit code once it has ended.
+    fn tested(code: Option<i32>) -> Environment {
+        let command = Command { id: 0, line: test_args(SAMPLE).join(" "), output: String::new(), code };
+        Environment { commands: vec![command], ..Environment::default() }
+    }
+
+    #[test]
+    fn step_is_pressed_once_and_detects_lost_state() {
+        let (view, empty) = (ClusterView::default(), Environment::default());
+        let mut progress = Progress::setting_up(Course::Manifests, 0);
+        assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
+        assert_eq!(progress.update(&view, &empty), None);
+        assert_eq!((progress.press(), progress.press()), (Some(StepAction::Test), None));
+        progress.update(&view, &tested(None));
+        assert_eq!((progress.step, progress.phase()), (0, Phase::Doing));
+        progress.update(&view, &tested(Some(1)));
+        assert_eq!((progress.step, progress.phase()), (1, Phase::Reading));
+        progress.update(&view, &empty);
+        assert_eq!((progress.step, progress.phase(), progress.press()), (1, Phase::Astray, None));
+
+        let mut again = Progress::setting_up(Course::Manifests, 1);
+        assert_eq!((again.update(&view, &empty), again.phase()), (Some(StepAction::Test), Phase::SettingUp));
+        assert_eq!((again.update(&view, &tested(Some(1))), again.step, again.phase()), (None, 1, Phase::Reading));
+    }
 }

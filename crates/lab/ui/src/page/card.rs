@@ -104,6 +104,10 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
             "프로세스가 멈춰 있습니다. 연결은 열린 채로 남습니다.",
         ],
         (MemberState::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
+        (MemberState::Unknown, _) => [
+            "No injected fault had stopped it. Its role and its crashes are recorded only while the UI runs.",
+            "주입된 장애로 중지되지는 않았습니다. 역할과 비정상 종료는 UI가 실행 중일 때만 기록됩니다.",
+        ],
     };
     let term = one.status.as_ref().map(|status| status.term);
     let lag = one.lag;
@@ -296,10 +300,10 @@ fn app_card(app: &App<'_>, ctx: &RenderContext<'_>) -> Card {
             }
         }
     };
-    let status = crate::status_line::StatusLine { explanation: None, ..ctx.status_line(app) };
+    let status = crate::status_line::StatusLine { explanation: None, fix: None, ..ctx.status_line(app) };
     Card {
         title: format!("{} {}", app.kind, qualified_name(app.namespace, app.name)),
-        about: workloads::render_status(&status, ctx),
+        about: workloads::render_status(app, &status, ctx),
         actions,
     }
 }

@@ -117,7 +117,7 @@ fn timeline(language: Language, is_file: bool) -> Markup {
                 input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.select(["moment", "시점"]));
                 div id="marks" {}
             }
-            output id="shown" {}
+            div id="shown" role="status" {}
             @if !is_file { button id="now" title="Esc" { (language.select(["Live", "실시간"])) } }
         }
     }

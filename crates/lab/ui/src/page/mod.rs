@@ -60,9 +60,15 @@ pub struct ViewOptions {
 pub enum Moment<'a> {
     /// The present.
     Now,
-    /// A past revision. The first field is the change that produced the revision. The second lists the earlier changes
-    /// that the author of that change had not yet seen.
-    Past(Option<&'a Change>, Option<&'a [Arc<Change>]>),
+    /// A point of the past.
+    Past {
+        /// Its time in Unix milliseconds, or 0 if that is unknown.
+        time: i64,
+        /// The change that produced its revision.
+        change: Option<&'a Change>,
+        /// The earlier changes that the author of that change had not yet seen.
+        unseen: Option<&'a [Arc<Change>]>,
+    },
 }
 
 /// Everything that is needed to render the page.
@@ -95,6 +101,7 @@ impl<'a> RenderContext<'a> {
             wires::region(self),
             request_chart::region(self, marks),
             request_chart::on_slider(self, marks),
+            request_chart::shown_time(self),
             workloads::region(self),
             routes::region(self),
             plane::faults(self),
@@ -102,7 +109,7 @@ impl<'a> RenderContext<'a> {
         ];
         match self.moment {
             Moment::Now => regions.extend([lessons::region(self), lessons::test_output(self), console::commands(self)]),
-            Moment::Past(change, unseen) => regions.push(write::region(self, change, unseen)),
+            Moment::Past { change, unseen, .. } => regions.push(write::region(self, change, unseen)),
         }
         regions
     }

@@ -9,6 +9,7 @@ use squall_server::faults::Passage;
 use super::RenderContext;
 use super::region::Region;
 use super::wires::{CLIENT, STORE, faults_on};
+use crate::environment::{Environment, Freshness};
 use crate::language::{Language, Text, localize};
 use crate::view::PodState;
 
@@ -25,6 +26,8 @@ pub enum MemberState {
     Leaderless,
     Frozen,
     Down,
+    /// No fault had stopped it, and nothing else was recorded.
+    Unknown,
 }
 
 impl MemberState {
@@ -34,6 +37,7 @@ impl MemberState {
         match report.state {
             ProcessState::Stopped => Self::Down,
             ProcessState::Paused => Self::Frozen,
+            ProcessState::Running if ctx.env.is_unrecorded => Self::Unknown,
             ProcessState::Running if leader == Some(report.member) => Self::Leader,
             ProcessState::Running if report.role == "standby" => Self::Standby,
             ProcessState::Running if leader.is_some() && report.status.as_ref().is_some_and(|status| status.ready) => {
@@ -53,6 +57,7 @@ impl MemberState {
             Self::Leaderless => ("adrift", ["no leader", "리더 없음"]),
             Self::Frozen => ("frozen", ["‖ frozen", "‖ 일시 정지"]),
             Self::Down => ("dead", ["✕ down", "✕ 다운"]),
+            Self::Unknown => ("unrecorded", ["? not recorded", "? 기록 없음"]),
         }
     }
 }
@@ -67,11 +72,36 @@ pub fn summary(ctx: &RenderContext<'_>) -> Region {
     let content = html! {
         span { (localize!(language, "{up} of {nodes} nodes up", "노드 {nodes}대 중 {up}대 정상")) }
         span { (localize!(language, "{ready} of {pods} pods ready", "파드 {pods}개 중 {ready}개 준비됨")) }
-        @if !env.members.is_empty() && env.leader(Role::Apiserver).is_none() {
-            strong.bad { (ctx.text(["No apiserver leader: writes are unavailable", "리더 apiserver 없음: 변경 불가"])) }
+        @if env.is_unrecorded {
+            span { (ctx.text(["processes not recorded", "프로세스 기록 없음"])) }
         }
+        @if let Some(problem) = staleness(env) { strong.bad.stale role="alert" { (ctx.text(problem)) } }
     };
     Region::single("summary", &content)
+}
+
+/// Returns why the objects on the page may not be the current ones.
+fn staleness(env: &Environment) -> Option<Text> {
+    let lacks_leader = !env.is_unrecorded && !env.members.is_empty() && env.leader(Role::Apiserver).is_none();
+    match env.freshness {
+        Freshness::Removed => Some([
+            "This cluster was deleted. To see a new one, restart squall ui.",
+            "이 클러스터는 삭제되었습니다. 새 클러스터를 보려면 squall ui를 다시 실행하세요.",
+        ]),
+        _ if env.faults.iter().any(ActiveFault::is_stopped_cluster) => Some([
+            "The cluster is stopped: this is its last state",
+            "클러스터가 중지되었습니다: 마지막 상태를 표시합니다",
+        ]),
+        _ if lacks_leader => Some([
+            "No apiserver leader: nothing can be written, so the objects may be stale",
+            "리더 apiserver 없음: 변경할 수 없으므로 표시된 상태가 오래되었을 수 있습니다",
+        ]),
+        Freshness::Behind => Some([
+            "The page has not received the latest writes, so the objects are stale",
+            "최신 변경을 아직 받지 못해 표시된 상태가 오래되었습니다",
+        ]),
+        Freshness::Current => None,
+    }
 }
 
 /// Renders the members of the control plane.
@@ -83,7 +113,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
     let content = html! {
         h2 { (ctx.text(["Control plane", "컨트롤 플레인"])) }
         @if ctx.env.members.is_empty() {
-            p.soft { (ctx.text(["Process states are recorded only while the UI is running.", "프로세스 상태는 이 페이지를 연 뒤부터만 기록됩니다."])) }
+            p.soft { (ctx.text(["The states of the processes are unknown.", "프로세스 상태를 알 수 없습니다."])) }
         } @else {
             @let is_cut = faults_on([CLIENT, STORE], ctx).any(|(_, link)| link.passage() != Passage::Open);
             button id=(CLIENT) data-thing={ "link/" (CLIENT) "/" (STORE) } {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use maud::{Markup, html};
+use squall_lab::faults::ledger::Nature;
 
 use super::RenderContext;
 use crate::abbreviation::{labels, short_version};
@@ -86,7 +87,7 @@ pub fn chip(pod: &Pod, labels: &Labels, ctx: &RenderContext<'_>) -> Markup {
     let version = labels.versions.get(&short_version(&pod.version)).map_or("", String::as_str);
     let tooltip = format!("{}: {}, {}", pod.name, pod.version, pod.status);
     html! {
-        button.pod.(color_class(&pod.version, &ctx.view.palette)).(pod.state.as_str()).errs[has_errors || fault.is_some()] id=(id(pod)) data-thing=(id(pod)) data-tip=(tooltip) aria-label=(tooltip) {
+        button.pod.(color_class(&pod.version, &ctx.view.palette)).(pod.state.as_str()).errs[has_errors || fault.is_some_and(|it| it.entry.nature != Nature::Delay)] id=(id(pod)) data-thing=(id(pod)) data-tip=(tooltip) aria-label=(tooltip) {
             i { b.long[version.chars().count() > 3] { (version) } }
             @if let Some(ordinal) = pod.ordinal { em.ordinal { (ordinal) } }
             span { (caption) }

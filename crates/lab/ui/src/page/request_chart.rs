@@ -14,8 +14,8 @@ use crate::abbreviation::short_version;
 use crate::environment::Load;
 use crate::history::VISIBLE_PERIODS;
 use crate::language::{Language, localize};
-use crate::load::{PERIOD, Period, Recent, Trouble};
-use crate::marks::{Mark, MarkKind};
+use crate::load::{PERIOD, Period, RECENT_PERIODS, Recent, Trouble};
+use crate::marks::{Mark, MarkKind, Stamp};
 use crate::view::Palette;
 
 /// The height of a column in SVG units. A full column represents all requests of one period.
@@ -42,7 +42,7 @@ fn load_prompt(ctx: &RenderContext<'_>) -> Markup {
             h2 {
                 @match ctx.moment {
                     Moment::Now => (ctx.text(["No requests are being sent", "요청을 보내는 사용자가 없습니다"])),
-                    Moment::Past(..) => (ctx.text(["No requests are recorded for this moment", "이 시점에는 기록된 요청이 없습니다"])),
+                    Moment::Past { .. } => (ctx.text(["No requests are recorded for this moment", "이 시점에는 기록된 요청이 없습니다"])),
                 }
             }
             @if ctx.can_act() && reachable().next().is_none() {
@@ -58,13 +58,11 @@ fn load_prompt(ctx: &RenderContext<'_>) -> Markup {
     }
 }
 
-/// Renders the current success rate, and the share of each version.
+/// Renders the figures of the recent requests, which all come from one window.
 fn verdict(ctx: &RenderContext<'_>, load: &Load) -> Markup {
     let recent = Recent::of(&load.periods);
     let language = ctx.language;
-    let versions: BTreeSet<&String> = load.periods.iter().flat_map(|period| period.succeeded.keys()).collect();
-    let all = (recent.served() + recent.lost).max(1);
-    let (failed, sent) = load.periods.iter().fold((0, 0), |(failed, sent), one| (failed + one.failed, sent + one.sent));
+    let (seconds, lost, all) = (RECENT_PERIODS as i64 * PERIOD / 1_000, recent.lost, recent.lost + recent.served());
     html! {
         div.verdict {
             @match recent.percent_lost() {
@@ -73,14 +71,13 @@ fn verdict(ctx: &RenderContext<'_>, load: &Load) -> Markup {
                 100 => h2.bad { (ctx.text(["✕ Every request fails now", "✕ 현재 모든 요청 실패"])) },
                 percent => h2.bad { (localize!(language, "✕ {percent} % of requests fail now", "✕ 현재 요청의 {percent}% 실패")) },
             }
-            @for version in versions.into_iter().filter(|version| !version.is_empty()) {
-                @let count = recent.succeeded.get(version.as_str()).unwrap_or(&0);
-                span.version.(color_class(version, &ctx.view.palette)) { (short_version(version)) " " ((count * 100 + all / 2) / all) " %" }
+            @for (version, percent) in recent.percent_served().filter(|(version, _)| !version.is_empty()) {
+                span.version.(color_class(version, &ctx.view.palette)) { (short_version(version)) " " (percent) " %" }
             }
-            @let last = load.periods.iter().rfind(|period| period.failed > 0).map(|period| reasons(period, language));
-            span.total.bad[failed > 0] tabindex=[last.as_ref().map(|_| 0)] data-tip=[last] {
-                (localize!(language, "last minute: {failed} of {sent} failed", "최근 1분 합계: {sent}개 중 {failed}개 실패"))
+            span.total.bad[lost > 0] {
+                (localize!(language, "last {seconds} s: {lost} of {all} failed", "최근 {seconds}초: {all}개 중 {lost}개 실패"))
             }
+            (ctx.button("quiet", "load", "", ctx.text(["Stop the requests", "요청 중지"])))
         }
     }
 }
@@ -150,16 +147,15 @@ fn reasons(period: &Period, language: Language) -> String {
     [first].into_iter().chain(seen).chain(meanwhile).collect::<Vec<_>>().join("\n")
 }
 
-/// Renders the marks in a time range, each as a vertical line with a label on its left. Newer marks get the top rows,
+/// Renders the marks in a time range, each as a vertical line with a label, on its left if that fits. Newer marks get the top rows,
 /// so the line of an older mark does not cross a newer label.
 fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Markup {
     let mut shown: Vec<&Mark> =
-        marks.iter().filter(|mark| times.contains(&mark.time) && mark.kind != MarkKind::Failures).collect();
-    shown.order_by_key(|mark| std::cmp::Reverse(mark.time));
+        marks.iter().filter(|mark| times.contains(&mark.at.time) && mark.kind != MarkKind::Failures).collect();
+    shown.order_by_key(|mark| std::cmp::Reverse(mark.at.time));
     // The character positions that labels occupy in each row.
     let mut taken: [BTreeSet<i64>; LANES] = Default::default();
-    let mut lane = |right: i64, label: &str| {
-        let positions = right - unicode_width::UnicodeWidthStr::width(label) as i64 - 3..=right;
+    let mut lane = |positions: std::ops::RangeInclusive<i64>| {
         let (lane, taken) =
             taken.iter_mut().enumerate().find(|(_, taken)| taken.range(positions.clone()).next().is_none())?;
         taken.extend(positions);
@@ -168,13 +164,17 @@ fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Mar
     html! {
         svg.flags {
             @for mark in shown {
-                @let share = |of: usize| (mark.time - times.start) * of as i64 / (times.end - times.start);
+                @let share = |of: usize| (mark.at.time - times.start) * of as i64 / (times.end - times.start);
                 @let (label, (class, symbol)) = (mark.kind.describe(language), mark.kind.class_and_symbol());
-                @let (x, lane) = (format!("{}.{}%", share(COLUMN_HEIGHT) / 10, share(COLUMN_HEIGHT) % 10), lane(share(CHARS_PER_LANE), &label));
+                @let x = format!("{}.{}%", share(COLUMN_HEIGHT) / 10, share(COLUMN_HEIGHT) % 10);
+                @let (column, width) = (share(CHARS_PER_LANE), unicode_width::UnicodeWidthStr::width(label.as_str()) as i64 + 3);
+                @let fits = column >= width;
+                @let lane = lane(if fits { column - width..=column } else { column..=column + width });
                 @let y = |above: usize| format!("{}em", (lane.map_or(LANES, |lane| lane + 1) * 120 - above) as f64 / 100.0);
-                g class=(class) data-tip={ (clock(mark.time)) " " (label) } {
+                g class=(class) data-tip={ (clock(mark.at.time)) " " (label) } {
                     line x1=(x) x2=(x) y1=(y(if lane.is_some() { 110 } else { 0 })) y2="100%" {}
-                    @if lane.is_some() { text x=(x) dx="-4" y=(y(25)) { tspan.words { (label) " " } (symbol) } }
+                    @if lane.is_some() && fits { text x=(x) dx="-4" y=(y(25)) { tspan.words { (label) " " } (symbol) } }
+                    @if lane.is_some() && !fits { text.after x=(x) dx="4" y=(y(25)) { (symbol) tspan.words { " " (label) } } }
                 }
             }
         }
@@ -184,12 +184,18 @@ fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Mar
 /// Renders the marks on the timeline's slider. The browser positions them.
 pub fn on_slider(ctx: &RenderContext<'_>, marks: &[Mark]) -> Region {
     let content = html! {
-        @for Mark { revision, time, kind } in marks {
+        @for Mark { at: Stamp { revision, time }, kind } in marks {
             @let (tooltip, (class, symbol)) = (format!("{} {}", clock(*time), kind.describe(ctx.language)), kind.class_and_symbol());
             button class=(class) data-revision=(revision) data-time=(time) data-tip=(tooltip) aria-label=(tooltip) tabindex="-1" { (symbol) }
         }
     };
     Region::single("marks", &content)
+}
+
+/// Renders the time beside the slider, by the same clock as every other time of the page.
+pub fn shown_time(ctx: &RenderContext<'_>) -> Region {
+    let content = html! { @if let Moment::Past { time: time @ 1.., .. } = ctx.moment { (clock(time)) } };
+    Region::single("shown", &content)
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use super::pods::{bar, color_class, square};
 use super::region::Region;
 use super::{Access, RenderContext, qualified_name};
 use crate::abbreviation::short_version;
+use crate::environment::Fix;
 use crate::language::localize;
 use crate::status_line::{Severity, StatusLine};
 use crate::view::{App, Counts, PodState, Rollout};
@@ -34,7 +35,7 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
         let markup = html! {
             article.workload.(tone).brief[is_brief] id=(app.key) data-thing=(app.key) {
                 h3 { button { (qualified_name(app.namespace, app.name)) } " " span.soft { (app.kind) } }
-                (render_status(status, ctx))
+                (render_status(app, status, ctx))
                 @if !is_brief {
                     @if let Some(rollout) = app.rollout { (steps(rollout, ctx)) }
                     (versions(app, ctx))
@@ -54,17 +55,63 @@ pub fn region(ctx: &RenderContext<'_>) -> Region {
 }
 
 /// Renders a status line with its suggested fix, and with the explanation from `why` if the workload is stalled.
-pub fn render_status(status: &StatusLine<'_>, ctx: &RenderContext<'_>) -> Markup {
+pub fn render_status(app: &App<'_>, status: &StatusLine<'_>, ctx: &RenderContext<'_>) -> Markup {
     let (tone, symbol) = status.severity.class_and_symbol();
+    // A `rolling-update` that only waits for its next step needs no fix.
+    let is_driven = status.severity == Severity::Held
+        && matches!(ctx.env.update_clients.get(app.uid), Some(Some(_)))
+        && !ctx.env.faults.iter().any(|fault| fault.entry.affects_clients);
     html! {
         p.sentence.(tone) { span aria-hidden="true" { (symbol) " " } (status.text) }
-        @if ctx.access == Access::Admin {
-            @if let Some(remedy) = status.remedy() {
-                p.remedy { b { (ctx.text(["Fix: ", "해결 방법: "])) } span lang="en" { (remedy) } }
+        (update_client(app, ctx))
+        @if ctx.access == Access::Admin && !is_driven {
+            @let fix = status.fix.filter(|_| status.severity <= Severity::Held);
+            @if let Some(fix) = fix { (render_fix(fix, ctx)) }
+            @if let Some(remedy) = status.remedy().filter(|remedy| fix.is_none_or(|fix| !fix.summary.starts_with(remedy))) {
+                @let title = if fix.is_some() { ["Or: ", "또는: "] } else { ["Fix: ", "해결 방법: "] };
+                p.remedy { b { (ctx.text(title)) } span lang="en" { (remedy) } }
             }
             @if let Some(reason) = status.reason() { p.why lang="en" { "It " (reason) "." } }
         }
     }
+}
+
+/// Renders a fix with its commands, and buttons that run them.
+fn render_fix(fix: &Fix, ctx: &RenderContext<'_>) -> Markup {
+    let title =
+        if fix.is_verified { ["Verified fix: ", "검증된 해결 방법: "] } else { ["Fix: ", "해결 방법: "] };
+    html! {
+        p.remedy { b { (ctx.text(title)) } span lang="en" { (fix.summary) } }
+        @for command in &fix.commands {
+            div.line.fix {
+                code { @for word in command.split_inclusive(' ') { span { (word) } } }
+                @if fix.is_plain { (ctx.button("", "run", command, ctx.text(["Run", "실행"]))) }
+            }
+        }
+        @for trade_off in &fix.trade_offs { p.why lang="en" { "But " (trade_off) "." } }
+    }
+}
+
+/// Says whether the client of an unfinished `rolling-update` lives.
+fn update_client(app: &App<'_>, ctx: &RenderContext<'_>) -> Markup {
+    let cut = ctx.env.faults.iter().find(|fault| fault.entry.affects_clients).map(|fault| &fault.entry.name);
+    let text = match (ctx.env.update_clients.get(app.uid), cut) {
+        (None, _) => return html! {},
+        (Some(None), _) => localize!(
+            ctx.language,
+            "No client on this machine drives it.",
+            "이 머신에는 실행 중인 클라이언트가 없습니다."
+        ),
+        (Some(Some(pid)), None) => {
+            localize!(ctx.language, "Its client runs (PID {pid}).", "클라이언트가 실행 중입니다(PID {pid}).")
+        }
+        (Some(Some(pid)), Some(fault)) => localize!(
+            ctx.language,
+            "Its client runs (PID {pid}), but the fault {fault} holds it up.",
+            "클라이언트가 실행 중이지만(PID {pid}) 장애 {fault}에 막혀 있습니다."
+        ),
+    };
+    html! { p { (text) } }
 }
 
 /// Renders the number of ready pods of each version, and the limits of a rollout.
@@ -81,7 +128,7 @@ fn versions(app: &App<'_>, ctx: &RenderContext<'_>) -> Markup {
         @if app.kind == "StatefulSet" && app.pods.len() <= MAX_ORDINALS {
             (ordinals(app, ctx))
         } @else {
-            (bar(&Counts::of(app.pods.iter().copied()), app.desired.try_into().unwrap_or(0), &ctx.view.palette))
+            (bar(&Counts::of(app.pods.iter().copied()), app.update_target.unwrap_or(app.desired).try_into().unwrap_or(0), &ctx.view.palette))
         }
         p.versions {
             @for ((version, role), (good, all)) in ready {

@@ -195,6 +195,7 @@ mod tests {
             phase: Some(WorkloadPhase::InProgress),
             done: 2,
             update_target: None,
+            update_source: None,
             rollout: None,
         };
         view.sets.insert("a".into(), set);

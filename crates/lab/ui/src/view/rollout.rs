@@ -112,6 +112,7 @@ impl Set {
             phase: Some(phase),
             done: count("/status/updatedReplicas").unwrap_or(0),
             update_target: None,
+            update_source: None,
             rollout: Some(Box::new(rollout)),
         }
     }

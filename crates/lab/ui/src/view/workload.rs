@@ -15,6 +15,8 @@ const REVISION: &str = "deployment.kubernetes.io/revision";
 /// The annotation in which `rolling-update` stores the final size of the new controller. It is removed when the update
 /// completes.
 const DESIRED_REPLICAS: &str = "kubectl.kubernetes.io/desired-replicas";
+/// The annotation in which it stores `NAME:UID` of the old controller.
+const UPDATE_SOURCE: &str = "kubectl.kubernetes.io/update-source-id";
 
 /// The progress of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -147,6 +149,8 @@ pub struct Set {
     pub done: i32,
     /// The final number of pods, if a `rolling-update` command is scaling this workload up.
     pub update_target: Option<i32>,
+    /// The name of the ReplicationController that this command is scaling down.
+    pub update_source: Option<String>,
     /// The strategy and the progress of a Rollout.
     pub rollout: Option<Box<Rollout>>,
 }
@@ -262,6 +266,7 @@ impl Set {
             phase: None,
             done: 0,
             update_target: parse_annotation(meta, DESIRED_REPLICAS),
+            update_source: meta.annotations.get(UPDATE_SOURCE).and_then(|id| id.split(':').next()).map(str::to_owned),
             rollout: None,
         }
     }

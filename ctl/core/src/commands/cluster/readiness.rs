@@ -89,6 +89,6 @@ fn advice(ActiveFault { entry, .. }: &ActiveFault, cluster: &Cluster) -> String 
 }
 
 fn ends_within(fault: &ActiveFault, limit: Duration) -> bool {
-    let left = fault.entry.until.map(|until| until.saturating_sub(time::now().as_millisecond()));
+    let left = fault.entry.state.due().map(|until| until.saturating_sub(time::now().as_millisecond()));
     left.is_some_and(|left| Duration::from_millis(left.try_into().unwrap_or(0)) < limit)
 }

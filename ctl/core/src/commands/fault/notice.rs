@@ -31,7 +31,7 @@ pub async fn warn_while_cut_off(global: &Global) -> Infallible {
             active_faults(&cluster).await;
         }
         for entry in open.iter().filter(|entry| entry.id > mentioned && !is_overdue(entry)) {
-            let ending = if entry.until.is_some() { "wait until it ends, or run" } else { "to end it, run" };
+            let ending = if entry.state.due().is_some() { "wait until it ends, or run" } else { "to end it, run" };
             let command = heal_command(entry, cluster.dir());
             line_error(&format!(
                 "warning: the fault {} ({}) holds up this client; {ending} \"{command}\"",

@@ -256,7 +256,7 @@ impl<'a> Session<'a> {
     /// Waits until another command has ended a fault, or stopped or removed its cluster.
     async fn ended(&self, entry: &Entry) {
         let is_open = |log: Log| {
-            log.entries.get(&entry.id).is_some_and(|it| it.to.is_none() && it.supervisor == entry.supervisor)
+            log.entries.get(&entry.id).is_some_and(|it| it.state.is_open() && it.supervisor == entry.supervisor)
         };
         while Log::read(self.dir).is_ok_and(is_open) {
             // A timed signal may have stopped every member. Healing finds out whether it did.

@@ -7,9 +7,10 @@ use squall_cluster::{MemberName, ProcessId, ProcessState};
 use squall_referee::evidence::{FaultRecord, Harm, Receipt};
 
 use super::parts::{Part, base_name};
+use super::state::State;
 use crate::faults::Target;
 
-/// A fault that was armed or injected. Times are in milliseconds since 1970.
+/// A fault that was armed or injected.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Entry {
@@ -25,6 +26,8 @@ pub struct Entry {
     pub target: Option<Target>,
     /// What keeps the fault in force.
     pub mechanism: Mechanism,
+    /// What the fault does to its victims.
+    pub nature: Nature,
     /// When an armed fault starts.
     pub trigger: Option<String>,
     /// The process that waits for the trigger, follows the pods or heals the fault in time.
@@ -33,16 +36,15 @@ pub struct Entry {
     pub victims: Vec<String>,
     /// The members that still carry the fault.
     pub members: Vec<MemberName>,
+    /// The ends of each link that the fault is on. An empty end is any peer.
+    pub links: Vec<[String; 2]>,
     /// How the fault affects requests to Services.
     pub harm: Harm,
     /// Whether the fault holds up the cluster's clients.
     pub affects_clients: bool,
-    /// When the fault started.
-    pub from: Option<i64>,
-    /// When the fault is due to be healed.
-    pub until: Option<i64>,
-    /// When the fault ended, or was disarmed.
-    pub to: Option<i64>,
+    /// How far the fault has come.
+    #[serde(flatten)]
+    pub state: State,
     /// The fault's effect, once it has been healed.
     pub receipt: Option<Receipt>,
 }
@@ -66,6 +68,21 @@ pub enum Mechanism {
     Requests,
 }
 
+/// What a fault does to its victims.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Nature {
+    /// It stops, cuts off or otherwise breaks them until it is healed.
+    #[default]
+    Outage,
+    /// It freezes them.
+    Freeze,
+    /// It only delays their traffic.
+    Delay,
+    /// It strikes once, and they recover by themselves.
+    Instant,
+}
+
 /// What is known about a cluster at one time.
 pub struct Observed<'a> {
     /// The entries that have not ended, oldest first.
@@ -80,7 +97,7 @@ impl Entry {
     /// Returns whether the fault is waiting for its trigger.
     #[must_use]
     pub const fn is_armed(&self) -> bool {
-        self.from.is_none() && self.to.is_none()
+        matches!(self.state, State::Armed)
     }
 
     /// Returns whether the fault aims at pods.
@@ -110,14 +127,14 @@ impl Entry {
     #[must_use]
     pub fn record(&self, start_ms: i64) -> Option<FaultRecord> {
         let relative = |at: i64| Duration::from_millis(at.saturating_sub(start_ms).try_into().unwrap_or(0));
-        let text = if self.to.is_some() { self.victims.join(", ") } else { "not healed".to_owned() };
+        let text = if self.state.end().is_some() { self.victims.join(", ") } else { "not healed".to_owned() };
         Some(FaultRecord {
             arm: String::new(),
             name: self.name.clone(),
             text: self.text.clone(),
             victims: self.victims.clone(),
-            from: relative(self.from?),
-            to: self.to.map_or(Duration::MAX, relative),
+            from: relative(self.state.start()?),
+            to: self.state.end().map_or(Duration::MAX, relative),
             receipt: self.receipt.clone().unwrap_or(Receipt { took_effect: true, failed: false, text }),
             harm: self.harm.clone(),
         })
@@ -156,6 +173,9 @@ impl Observed<'_> {
                 entry.mechanism == Mechanism::Images || self.parts_of(entry).any(|part| part.state.is_none());
             return (is_stored && !entry.is_armed()).then(Vec::new);
         }
+        if is_supervised && matches!(entry.state, State::Starting { .. }) {
+            return Some(entry.members.clone());
+        }
         let may_carry = |member: &MemberName| {
             self.parts_of(entry).any(|part| part.member == *member)
                 || (entry.mechanism != Mechanism::Signal && self.is_silent(*member))
@@ -184,7 +204,7 @@ mod tests {
             key: format!("f{id}"),
             mechanism: *mechanism,
             members: members(names),
-            from: Some(0),
+            state: State::Active { from: 0, until: None },
             ..Entry::default()
         }));
         let parts = Vec::from_iter(parts.split_whitespace().map(|part| {

@@ -10,7 +10,7 @@ use squall_referee::evidence::Receipt;
 use super::entry::{Entry, Mechanism};
 use super::listing::ActiveFault;
 use super::parts::Part;
-use super::{Ledger, POLL_INTERVAL, is_overdue, is_supervised};
+use super::{Ledger, POLL_INTERVAL, State, is_overdue, is_supervised};
 use crate::faults::pods::writes::restore_all_images;
 
 /// How long a member may take to serve again, and the quorum to return.
@@ -62,6 +62,12 @@ impl Healed {
 }
 
 impl Selection<'_> {
+    /// Returns whether healing the selection would touch a fault.
+    #[must_use]
+    pub fn touches(self, fault: &ActiveFault) -> bool {
+        self.includes_all_of(&fault.entry) || fault.parts.iter().any(|part| self.includes(&fault.entry, part))
+    }
+
     fn includes_all_of(self, entry: &Entry) -> bool {
         match self {
             Self::All => true,
@@ -199,7 +205,8 @@ impl Ledger {
             // The nodes report an effect only once, so the supervisor can no longer learn of it.
             self.change(entry.id, |entry| entry.receipt = Some(receipt));
         }
-        if entry.is_on_pods() || entry.mechanism == Mechanism::Requests {
+        let is_starting = matches!(entry.state, State::Starting { .. });
+        if is_starting || entry.is_on_pods() || entry.mechanism == Mechanism::Requests {
             self.end(entry.id);
         }
         Ok(())

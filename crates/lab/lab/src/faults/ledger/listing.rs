@@ -3,9 +3,11 @@
 use serde_json::{Value, json};
 use squall_cluster::{MemberName, ProcessState, Role, own_name};
 use squall_referee::evidence::Harm;
+use squall_server::faults::{LinkFault, Passage};
 
-use super::entry::{Entry, Mechanism, Observed};
+use super::entry::{Entry, Mechanism, Nature, Observed};
 use super::parts::{LINKS, Part, base_name};
+use super::state::State;
 
 /// A fault that is armed or in force.
 #[derive(Debug, Clone)]
@@ -43,10 +45,30 @@ fn unexplained(part: &Part) -> Entry {
         (None, false) => (Mechanism::Members, part.text.clone()),
     };
     let key = if part.is_down { name.clone() } else { part.name.clone() };
-    Entry { name, key, text, mechanism, from: Some(0), ..Entry::default() }
+    Entry { name, key, text, mechanism, state: State::Active { from: 0, until: None }, ..Entry::default() }
 }
 
 impl ActiveFault {
+    /// Returns a fault of the past, with the parts that its entry tells of.
+    #[must_use]
+    pub fn recorded(entry: Entry) -> Self {
+        let named = |member| Part::named(entry.key.clone(), member, &entry.text);
+        let of_link = |[from, to]: [String; 2]| {
+            let passage = if entry.nature == Nature::Delay { Passage::Open } else { Passage::Held };
+            Part { link: Some(LinkFault { from, to, passage: passage.into(), ..LinkFault::default() }), ..named(LINKS) }
+        };
+        let of_member = |member: &MemberName| match (entry.mechanism, entry.nature) {
+            (Mechanism::Signal, Nature::Freeze) => Part::frozen(*member),
+            (Mechanism::Signal, _) => Part::stopped(*member),
+            _ => named(*member),
+        };
+        let parts = match entry.links.is_empty() {
+            true => entry.members.iter().map(of_member).collect(),
+            false => entry.links.iter().cloned().map(of_link).collect(),
+        };
+        Self { entry, parts }
+    }
+
     /// Returns whether this stands for the members that were stopped with the whole cluster.
     #[must_use]
     pub fn is_stopped_cluster(&self) -> bool {
@@ -81,7 +103,7 @@ impl ActiveFault {
     /// Prefixes a text with the link or the member that it is about.
     pub(super) fn about(&self, part: &Part, text: &str) -> String {
         match &part.link {
-            _ if part.state.is_some() || part.is_on_pods => text.to_owned(),
+            _ if part.state.is_some() || part.is_on_pods || text.is_empty() => text.to_owned(),
             Some(_) if self.parts.len() == 1 => text.to_owned(),
             Some(link) => format!("{}: {text}", crate::faults::links::describe_ends(link)),
             None => format!("{}: {text}", part.member),

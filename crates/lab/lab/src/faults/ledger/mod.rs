@@ -4,7 +4,7 @@
 //! An entry is written before its fault is injected, and ends once the cluster no longer shows the fault. A command can
 //! therefore be killed at any point, and a member can be restarted in any way.
 //!
-//! - `entry` defines an entry, and when it is over. `log` stores the entries.
+//! - `entry` defines an entry, and when it is over. `state` is its life, and `log` stores the entries.
 //! - `parts` asks the cluster what is broken, and `listing` joins that with the entries.
 //! - `obstruction` decides whether a fault keeps a member from becoming ready.
 //! - `trigger` waits until an armed fault is due, `injection` injects it, and `healing` ends it.
@@ -16,6 +16,7 @@ mod listing;
 mod log;
 mod obstruction;
 mod parts;
+mod state;
 mod trigger;
 
 use std::fs::File;
@@ -27,15 +28,17 @@ use rustix::fs::{FlockOperation, flock};
 use squall_cluster::{Cluster, Lifetime, MemberName, ProcessState};
 use squall_platform::time::{self, Instant};
 
-pub use entry::{Entry, Mechanism};
+pub use entry::{Entry, Mechanism, Nature};
 pub use healing::{Healed, Selection, heal};
 pub use injection::resolve_victims;
 pub use listing::ActiveFault;
-pub use log::Log;
+pub use log::{Log, Written};
 pub use obstruction::Obstruction;
 pub use parts::Part;
+pub use state::State;
 pub use trigger::ArmedTrigger;
 
+use super::FaultContext;
 use entry::Observed;
 
 /// How long to wait for the lock. This is longer than any injection or healing takes.
@@ -48,7 +51,9 @@ pub struct Ledger {
     log: Log,
     /// The first error in writing. It must not keep a cluster on a full disk from being healed or stopped.
     unsaved: Option<anyhow::Error>,
-    _lock: File,
+    /// When the cluster was last observed, which dates the changes of entries.
+    observed_at: Written,
+    lock: File,
 }
 
 /// Returns the faults that are armed or in force. Also brings the ledger up to date, unless another command has it.
@@ -77,7 +82,8 @@ impl Ledger {
     pub async fn lock(cluster: &Cluster) -> anyhow::Result<Self> {
         let start = Instant::now();
         while start.elapsed() < LOCK_TIMEOUT {
-            if let Some(ledger) = Self::try_lock(cluster)? {
+            if let Some(mut ledger) = Self::try_lock(cluster)? {
+                ledger.observed_at = observe_revision(cluster).await;
                 return Ok(ledger);
             }
             tokio::time::sleep(POLL_INTERVAL).await;
@@ -100,13 +106,26 @@ impl Ledger {
             Err(rustix::io::Errno::WOULDBLOCK) => return Ok(None),
             locked => locked.with_context(operation)?,
         }
-        Ok(Some(Self { dir: cluster_dir.to_owned(), log: Log::read(cluster_dir)?, unsaved: None, _lock: lock }))
+        let (log, observed_at) = (Log::read(cluster_dir)?, Written { time: now(), revision: None });
+        Ok(Some(Self { dir: cluster_dir.to_owned(), log, unsaved: None, observed_at, lock }))
+    }
+
+    /// Lets other commands have the ledger while `work` waits for the cluster, and then reads it again.
+    async fn unlocked<T>(&mut self, context: &FaultContext<'_>, work: impl Future<Output = T>) -> anyhow::Result<T> {
+        // On a full disk, only this process knows the entries.
+        if self.unsaved.is_some() {
+            return Ok(work.await);
+        }
+        flock(&self.lock, FlockOperation::Unlock).context("unlocking the ledger")?;
+        let result = work.await;
+        *self = Self::lock(&*context.cluster.lock().await).await?;
+        Ok(result)
     }
 
     /// Returns an entry, unless it has ended.
     #[must_use]
     pub fn open_entry(&self, id: u64) -> Option<&Entry> {
-        self.log.entries.get(&id).filter(|entry| entry.to.is_none())
+        self.log.entries.get(&id).filter(|entry| entry.state.is_open())
     }
 
     /// Fails if a change could not be written.
@@ -130,7 +149,9 @@ impl Ledger {
 
     /// Ends the entries of faults that are over, and returns the other faults.
     async fn list(&mut self, cluster: &Cluster) -> Vec<ActiveFault> {
-        let (open, parts, members) = (self.log.open(), parts::observe(cluster).await, cluster.members());
+        let (parts, observed_at) = tokio::join!(parts::observe(cluster), observe_revision(cluster));
+        self.observed_at = observed_at;
+        let (open, members) = (self.log.open(), cluster.members());
         let observed = Observed { open: &open, parts: &parts, members: &members };
         for entry in &open {
             match observed.remaining(entry, is_supervised(entry)) {
@@ -155,7 +176,8 @@ impl Ledger {
             let mut entry = Entry { supervisor: None, ..entry.clone() };
             entry.members.retain(|member| members.contains(member));
             if !entry.members.is_empty() {
-                self.save(Entry { id: self.log.next_id(), from: Some(now()), ..entry });
+                let state = State::Active { from: now(), until: entry.state.due() };
+                self.save(Entry { id: self.log.next_id(), state, ..entry });
             }
         }
     }
@@ -169,7 +191,7 @@ impl Ledger {
 
     /// Ends an entry, unless it has ended before.
     pub fn end(&mut self, id: u64) {
-        self.change(id, |entry| entry.to = entry.to.or_else(|| Some(now())));
+        self.change(id, |entry| entry.state = entry.state.ended(now()));
     }
 
     /// Changes an entry.
@@ -181,11 +203,16 @@ impl Ledger {
     }
 
     fn save(&mut self, entry: Entry) {
-        if let Err(error) = Log::append(&self.dir, &entry) {
+        if let Err(error) = Log::append(&self.dir, &entry, self.observed_at) {
             self.unsaved.get_or_insert(error);
         }
         self.log.entries.insert(entry.id, entry);
     }
+}
+
+async fn observe_revision(cluster: &Cluster) -> Written {
+    let revision = parts::statuses(cluster).await.iter().map(|status| status.revision).max();
+    Written { time: now(), revision }
 }
 
 fn is_supervised(entry: &Entry) -> bool {
@@ -195,7 +222,7 @@ fn is_supervised(entry: &Entry) -> bool {
 /// Returns whether a fault should have been healed, and no process is left to do that.
 #[must_use]
 pub fn is_overdue(entry: &Entry) -> bool {
-    entry.until.is_some_and(|until| until <= now()) && !is_supervised(entry)
+    entry.state.due().is_some_and(|until| until <= now()) && !is_supervised(entry)
 }
 
 fn now() -> i64 {

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::{join_all, try_join};
 use serde::Serialize;
+use squall_client::MemberStatus;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
 use squall_server::faults::{InForce, LinkFault, PodEffect, PodFaultStatus, What};
 
@@ -58,9 +59,18 @@ pub(super) async fn observe(cluster: &Cluster) -> Vec<Part> {
     parts
 }
 
+/// Returns the status of each apiserver that responds.
+pub(super) async fn statuses(cluster: &Cluster) -> Vec<MemberStatus> {
+    let mut running = cluster.members();
+    running.retain(|member| member.role == Role::Apiserver && cluster.state(*member).0 == ProcessState::Running);
+    let Ok(client) = cluster.client().map(|client| client.with_deadline(QUERY_TIMEOUT)) else { return Vec::new() };
+    let ask = async |member: MemberName| client.member_status(&cluster.apiserver_url(member.index)).await.ok();
+    join_all(running.into_iter().map(ask)).await.into_iter().flatten().collect()
+}
+
 async fn ask(cluster: &Cluster, member: MemberName) -> Vec<Part> {
     match cluster.state(member).0 {
-        ProcessState::Paused => return vec![Part::of_process(member, ProcessState::Paused, "frozen")],
+        ProcessState::Paused => return vec![Part::frozen(member)],
         ProcessState::Stopped => return vec![Part { is_down: cluster.is_down(member), ..Part::stopped(member) }],
         ProcessState::Running => {}
     }
@@ -89,7 +99,11 @@ impl Part {
         Self { name, member, text, receipt, link: None, is_on_pods: false, state: None, is_down: false, unit: None }
     }
 
-    fn stopped(member: MemberName) -> Self {
+    pub(super) fn frozen(member: MemberName) -> Self {
+        Self::of_process(member, ProcessState::Paused, "frozen")
+    }
+
+    pub(super) fn stopped(member: MemberName) -> Self {
         Self::of_process(member, ProcessState::Stopped, "not running")
     }
 

@@ -1,6 +1,6 @@
 //! Runs the commands entered in the UI, each as a separate process.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster};
@@ -17,21 +17,45 @@ const TAIL_BYTES: u64 = 16 << 10;
 
 /// The most recent commands.
 pub struct Commands {
-    /// The working directory of the commands.
-    dir: TempDir,
+    /// The directory with the files of the lessons.
+    lesson_dir: TempDir,
     entries: Vec<Entry>,
     /// Commands that were sent SIGTERM and may still be cleaning up.
     terminating: Vec<Entry>,
     count: u64,
 }
 
+/// The working directory of a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Place {
+    /// The directory in which the UI started.
+    User,
+    /// The directory with the files of the lessons.
+    Lesson,
+}
+
 struct Entry {
     command: Command,
+    child: Child,
+}
+
+/// A running command of Squall, whose output file is removed with it.
+struct Child {
     process: ClientProcess,
     output: PathBuf,
 }
 
-impl Drop for Entry {
+impl Child {
+    fn start(cluster: &Cluster, args: Vec<String>, dir: &Path) -> anyhow::Result<Self> {
+        cluster.check_present()?;
+        let log = format!("ui-{}.log", Uuid::new_v4().simple());
+        let output = cluster.dir().join("logs").join(&log);
+        let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir.to_owned(), log };
+        Ok(Self { process: cluster.start_client(&command)?, output })
+    }
+}
+
+impl Drop for Child {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_file(&self.output) {
             tracing::debug!(%error, "failed to remove a command's output file");
@@ -39,19 +63,29 @@ impl Drop for Entry {
     }
 }
 
+/// Runs a command that the page does not list, and returns its output. If it fails, the output is the error.
+///
+/// A member that the UI started itself would get SIGHUP and SIGCONT if it were frozen when the UI exits.
+pub async fn output_of(cluster: &Cluster, args: Vec<String>) -> anyhow::Result<String> {
+    let mut child = Child::start(cluster, args, cluster.dir())?;
+    child.process.exited().await;
+    let output = child.process.tail(TAIL_BYTES)?.trim().to_owned();
+    ensure!(child.process.ended()? == Some(0), output);
+    Ok(output)
+}
+
 impl Commands {
-    /// Creates a working directory that contains `files`.
+    /// Creates the directory of the lessons, which contains `files`.
     pub fn with(files: &[(&str, String)]) -> anyhow::Result<Self> {
         let dir = tempfile::tempdir().context("creating a directory for commands")?;
         for (name, text) in files {
             std::fs::write(dir.path().join(name), text)?;
         }
-        Ok(Self { dir, entries: Vec::new(), terminating: Vec::new(), count: 0 })
+        Ok(Self { lesson_dir: dir, entries: Vec::new(), terminating: Vec::new(), count: 0 })
     }
 
     /// Starts `squall` with `args`, and returns the command's ID. `line` is the command as the user typed it.
-    pub fn run(&mut self, cluster: &Cluster, line: String, args: Vec<String>) -> anyhow::Result<u64> {
-        cluster.check_present()?;
+    pub fn run(&mut self, cluster: &Cluster, line: String, args: Vec<String>, place: Place) -> anyhow::Result<u64> {
         let running = self.running().count();
         ensure!(running < MAX_RUNNING, "{running} commands are running; kill one of them first");
         if self.entries.len() >= MAX_RETAINED
@@ -59,30 +93,18 @@ impl Commands {
         {
             self.entries.remove(ended);
         }
-        let dir = self.dir.path().to_owned();
-        let log = format!("ui-{}.log", Uuid::new_v4().simple());
-        let output = cluster.dir().join("logs").join(&log);
-        let process = cluster.start_client(&ClientCommand {
-            program: None,
-            words: args,
-            slot: 0,
-            account: None,
-            folder: dir,
-            log,
-        })?;
+        let dir = if place == Place::Lesson { self.lesson_dir.path() } else { Path::new(".") };
+        let child = Child::start(cluster, args, dir)?;
         self.count += 1;
-        self.entries.push(Entry {
-            command: Command { id: self.count, line, output: String::new(), code: None },
-            process,
-            output,
-        });
+        self.entries
+            .push(Entry { command: Command { id: self.count, line, output: String::new(), code: None }, child });
         Ok(self.count)
     }
 
     /// Kills the first running command that matches, and returns its command line.
     pub fn kill(&self, matches: impl Fn(&Command) -> bool) -> anyhow::Result<&str> {
         let entry = self.running().find(|entry| matches(&entry.command)).context("the command has already ended")?;
-        entry.process.kill()?;
+        entry.child.process.kill()?;
         Ok(&entry.command.line)
     }
 
@@ -90,7 +112,7 @@ impl Commands {
     pub fn forget(&mut self, matches: impl Fn(&str) -> bool) {
         for entry in self.entries.extract_if(.., |entry| matches(&entry.command.line)) {
             // The process may have exited already.
-            entry.process.terminate().ok();
+            entry.child.process.terminate().ok();
             self.terminating.push(entry);
         }
     }
@@ -106,11 +128,11 @@ impl Commands {
 
     /// Updates the output and exit code of each command, and returns the commands, oldest first.
     pub fn read(&mut self) -> Vec<Command> {
-        self.terminating.retain_mut(|entry| matches!(entry.process.ended(), Ok(None)));
+        self.terminating.retain_mut(|entry| matches!(entry.child.process.ended(), Ok(None)));
         for entry in self.entries.iter_mut().filter(|entry| entry.command.code.is_none()) {
             // Check for exit before reading, so that the final output is not missed.
-            let ended = entry.process.ended().unwrap_or(Some(-1));
-            let output = entry.process.tail(TAIL_BYTES);
+            let ended = entry.child.process.ended().unwrap_or(Some(-1));
+            let output = entry.child.process.tail(TAIL_BYTES);
             entry.command.output = output.unwrap_or_else(|error| format!("failed to read the output: {error}"));
             entry.command.code = ended;
         }
