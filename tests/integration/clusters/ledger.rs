@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use squall_api::{Kind, Object};
 use squall_client::{ResourceRef, WriteOptions, manifest};
 use squall_cluster::ProcessState;
-use squall_tests::{Ctl, Lab, Rest, holds, wait_for};
+use squall_tests::{Ctl, Lab, Rest, Scratch, holds, wait_for};
 
 const MEMBERS: [&str; 4] = ["apiserver-0", "controller-manager-0", "kubelet-0", "node-0"];
 const NAMES: [&str; 2] = ["a", "b"];
@@ -245,4 +245,16 @@ async fn armed_faults_start_at_their_triggers_and_why_names_them() -> Result<()>
         ensure!(logs.concat().contains(line), "no {line:?} in {logs:?}");
     }
     Ok(())
+}
+
+#[tokio::test]
+async fn healing_also_ends_a_fault_whose_injection_waits_for_a_frozen_member() {
+    let (_dir, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1").await.unwrap();
+    ctl.succeed("fault pause kubelet-1").await.unwrap();
+    let mut injection = ctl.start("fault hold kubelets --name held").unwrap();
+    ctl.wait_for_text("fault list", "held ").await.unwrap();
+    ctl.succeed("fault heal --all").await.unwrap();
+    injection.wait().await.unwrap();
+    assert_eq!(ctl.succeed("fault list").await.unwrap().stdout, "no active faults\n");
 }

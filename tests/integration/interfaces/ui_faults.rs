@@ -193,14 +193,18 @@ async fn half_done_update_shows_its_client_and_is_resumed_by_a_click() {
     browser.click("#run + button").await.unwrap();
     browser.wait_for_text("complete: 3 of 3 run v1").await.unwrap();
 
-    let mut client = ctl.start("rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=24h").unwrap();
+    // The client of another namespace, with the same names, stays alive.
+    run_all(&ctl, &["create namespace other", "create -f app.yaml -n other"]).await.unwrap();
+    let update = "rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=24h";
+    let _other = ctl.start(&format!("{update} -nother")).unwrap();
+    let mut client = ctl.start(update).unwrap();
     browser.wait_for_text(&format!("Its client runs (PID {}).", client.id().unwrap())).await.unwrap();
     browser.wait_for_text("1 of 3: only a client").await.unwrap();
     send_signal(client.id(), Signal::KILL).unwrap();
     client.wait().await.unwrap();
     browser.wait_for_text("No client on this machine drives it.").await.unwrap();
-    browser.click(".fix [value*='rolling-update kubia-v1 kubia-v2']").await.unwrap();
-    browser.wait_for_text("Its client runs").await.unwrap();
+    browser.click(".fix [value*='rolling-update kubia-v1 kubia-v2 -n default']").await.unwrap();
+    browser.wait_until("document.body.innerText.split('Its client runs').length === 3").await.unwrap();
 }
 
 #[tokio::test]

@@ -36,42 +36,16 @@ pub enum Place {
 
 struct Entry {
     command: Command,
-    child: Child,
-}
-
-/// A running command of Squall, whose output file is removed with it.
-struct Child {
     process: ClientProcess,
     output: PathBuf,
 }
 
-impl Child {
-    fn start(cluster: &Cluster, args: Vec<String>, dir: &Path) -> anyhow::Result<Self> {
-        cluster.check_present()?;
-        let log = format!("ui-{}.log", Uuid::new_v4().simple());
-        let output = cluster.dir().join("logs").join(&log);
-        let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir.to_owned(), log };
-        Ok(Self { process: cluster.start_client(&command)?, output })
-    }
-}
-
-impl Drop for Child {
+impl Drop for Entry {
     fn drop(&mut self) {
         if let Err(error) = std::fs::remove_file(&self.output) {
             tracing::debug!(%error, "failed to remove a command's output file");
         }
     }
-}
-
-/// Runs a command that the page does not list, and returns its output. If it fails, the output is the error.
-///
-/// A member that the UI started itself would get SIGHUP and SIGCONT if it were frozen when the UI exits.
-pub async fn output_of(cluster: &Cluster, args: Vec<String>) -> anyhow::Result<String> {
-    let mut child = Child::start(cluster, args, cluster.dir())?;
-    child.process.exited().await;
-    let output = child.process.tail(TAIL_BYTES)?.trim().to_owned();
-    ensure!(child.process.ended()? == Some(0), output);
-    Ok(output)
 }
 
 impl Commands {
@@ -86,6 +60,7 @@ impl Commands {
 
     /// Starts `squall` with `args`, and returns the command's ID. `line` is the command as the user typed it.
     pub fn run(&mut self, cluster: &Cluster, line: String, args: Vec<String>, place: Place) -> anyhow::Result<u64> {
+        cluster.check_present()?;
         let running = self.running().count();
         ensure!(running < MAX_RUNNING, "{running} commands are running; kill one of them first");
         if self.entries.len() >= MAX_RETAINED
@@ -94,17 +69,20 @@ impl Commands {
             self.entries.remove(ended);
         }
         let dir = if place == Place::Lesson { self.lesson_dir.path() } else { Path::new(".") };
-        let child = Child::start(cluster, args, dir)?;
+        let log = format!("ui-{}.log", Uuid::new_v4().simple());
+        let output = cluster.dir().join("logs").join(&log);
+        let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir.to_owned(), log };
+        let process = cluster.start_client(&command)?;
         self.count += 1;
-        self.entries
-            .push(Entry { command: Command { id: self.count, line, output: String::new(), code: None }, child });
+        let command = Command { id: self.count, line, output: String::new(), code: None };
+        self.entries.push(Entry { command, process, output });
         Ok(self.count)
     }
 
     /// Kills the first running command that matches, and returns its command line.
     pub fn kill(&self, matches: impl Fn(&Command) -> bool) -> anyhow::Result<&str> {
         let entry = self.running().find(|entry| matches(&entry.command)).context("the command has already ended")?;
-        entry.child.process.kill()?;
+        entry.process.kill()?;
         Ok(&entry.command.line)
     }
 
@@ -112,7 +90,7 @@ impl Commands {
     pub fn forget(&mut self, matches: impl Fn(&str) -> bool) {
         for entry in self.entries.extract_if(.., |entry| matches(&entry.command.line)) {
             // The process may have exited already.
-            entry.child.process.terminate().ok();
+            entry.process.terminate().ok();
             self.terminating.push(entry);
         }
     }
@@ -128,11 +106,11 @@ impl Commands {
 
     /// Updates the output and exit code of each command, and returns the commands, oldest first.
     pub fn read(&mut self) -> Vec<Command> {
-        self.terminating.retain_mut(|entry| matches!(entry.child.process.ended(), Ok(None)));
+        self.terminating.retain_mut(|entry| matches!(entry.process.ended(), Ok(None)));
         for entry in self.entries.iter_mut().filter(|entry| entry.command.code.is_none()) {
             // Check for exit before reading, so that the final output is not missed.
-            let ended = entry.child.process.ended().unwrap_or(Some(-1));
-            let output = entry.child.process.tail(TAIL_BYTES);
+            let ended = entry.process.ended().unwrap_or(Some(-1));
+            let output = entry.process.tail(TAIL_BYTES);
             entry.command.output = output.unwrap_or_else(|error| format!("failed to read the output: {error}"));
             entry.command.code = ended;
         }

@@ -19,6 +19,7 @@ use crate::load::{Backends, LoadGenerator};
 use crate::marks::{MarkKind, Stamp};
 use crate::timeline::Timeline;
 use crate::update_clients;
+use crate::view::Set;
 
 /// How often to publish the environment while load, a command or a lesson is running.
 pub const PUBLISH_INTERVAL: Duration = Duration::from_millis(250);
@@ -105,10 +106,11 @@ impl Present<'_> {
     }
 
     fn update_clients(&self) -> BTreeMap<String, Option<u32>> {
-        let updates = self.timeline.with_latest(|view| {
-            Vec::from_iter(view.sets.values().filter_map(|set| Some((set.uid.clone(), set.update_source.clone()?))))
-        });
-        updates.into_iter().map(|(uid, old)| (uid, update_clients::find(self.cluster.dir(), &old))).collect()
+        let updates = self
+            .timeline
+            .with_latest(|view| Vec::from_iter(view.sets.values().filter(|set| set.update_source.is_some()).cloned()));
+        let client = |set: &Set| update_clients::find(self.cluster.dir(), &set.namespace, set.update_source.as_ref()?);
+        updates.iter().map(|set| (set.uid.clone(), client(set))).collect()
     }
 
     /// Records the environment, and adds the results of the requests to it.

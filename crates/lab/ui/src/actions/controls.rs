@@ -4,10 +4,10 @@ use anyhow::{Context, anyhow, ensure};
 use squall_api::core::v1::Service;
 use squall_api::meta::parse_resource_version;
 use squall_client::{Api, Client};
+use squall_cluster::own_name;
 use squall_lab::faults::Fault;
 use squall_lab::faults::ledger::{ActiveFault, Selection, active_faults};
 
-use crate::commands::output_of;
 use crate::environment::Command;
 use crate::load::LoadGenerator;
 use crate::marks::MarkKind;
@@ -44,10 +44,18 @@ impl Controls<'_> {
         healed
     }
 
+    /// Runs `squall fault`, and returns its output. A member that the UI had started itself would get SIGHUP and SIGCONT if
+    /// it were frozen when the UI exits.
     async fn fault_command(self, args: impl Iterator<Item = String>) -> anyhow::Result<String> {
-        let output = output_of(self.present.cluster, std::iter::once("fault".to_owned()).chain(args).collect()).await;
+        self.present.cluster.check_present()?;
+        let mut command = tokio::process::Command::new(std::env::current_exe().context("finding this program")?);
+        command.arg0(own_name()).arg("--dir").arg(self.present.cluster.dir()).arg("fault").args(args);
+        let output = command.kill_on_drop(true).output().await.context("running the command for faults")?;
         self.present.poll_now.notify_one();
-        output
+        let [text, errors] =
+            [&output.stdout, &output.stderr].map(|bytes| String::from_utf8_lossy(bytes).trim().to_owned());
+        ensure!(output.status.success(), if errors.is_empty() { output.status.to_string() } else { errors });
+        Ok(text)
     }
 
     /// Kills the first running command that matches.

@@ -105,8 +105,8 @@ fn member_card(name: &str, ctx: &RenderContext<'_>) -> Option<Card> {
         ],
         (MemberState::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
         (MemberState::Unknown, _) => [
-            "No injected fault had stopped it. Its role and its crashes are recorded only while the UI runs.",
-            "주입된 장애로 중지되지는 않았습니다. 역할과 비정상 종료는 UI가 실행 중일 때만 기록됩니다.",
+            "Its role, and whether it had crashed, are recorded only while the UI runs.",
+            "역할과 비정상 종료는 UI가 실행 중일 때만 기록됩니다.",
         ],
     };
     let term = one.status.as_ref().map(|status| status.term);

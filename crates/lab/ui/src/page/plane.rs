@@ -26,7 +26,7 @@ pub enum MemberState {
     Leaderless,
     Frozen,
     Down,
-    /// No fault had stopped it, and nothing else was recorded.
+    /// No signal had stopped it, and nothing else was recorded.
     Unknown,
 }
 
@@ -75,7 +75,7 @@ pub fn summary(ctx: &RenderContext<'_>) -> Region {
         @if env.is_unrecorded {
             span { (ctx.text(["processes not recorded", "프로세스 기록 없음"])) }
         }
-        @if let Some(problem) = staleness(env) { strong.bad.stale role="alert" { (ctx.text(problem)) } }
+        @if let Some(problem) = staleness(env) { strong.bad.stale.removed[env.freshness == Freshness::Removed] role="alert" { (ctx.text(problem)) } }
     };
     Region::single("summary", &content)
 }

@@ -63,7 +63,7 @@ pub fn render_status(app: &App<'_>, status: &StatusLine<'_>, ctx: &RenderContext
         && !ctx.env.faults.iter().any(|fault| fault.entry.affects_clients);
     html! {
         p.sentence.(tone) { span aria-hidden="true" { (symbol) " " } (status.text) }
-        (update_client(app, ctx))
+        @if ctx.access == Access::Admin { (update_client(app, ctx)) }
         @if ctx.access == Access::Admin && !is_driven {
             @let fix = status.fix.filter(|_| status.severity <= Severity::Held);
             @if let Some(fix) = fix { (render_fix(fix, ctx)) }

@@ -10,13 +10,13 @@ use squall_referee::evidence::Receipt;
 use super::entry::{Entry, Mechanism};
 use super::listing::ActiveFault;
 use super::parts::Part;
-use super::{Ledger, POLL_INTERVAL, State, is_overdue, is_supervised};
+use super::{Ledger, Log, POLL_INTERVAL, State, is_overdue, is_supervised};
 use crate::faults::pods::writes::restore_all_images;
 
 /// How long a member may take to serve again, and the quorum to return.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(30);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// How long a supervisor may take to undo its own work.
+/// How long a supervisor may take to finish an injection, or to undo its own work.
 const SUPERVISOR_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// What to heal.
@@ -103,18 +103,37 @@ pub async fn heal(cluster: &mut Cluster, selection: Selection<'_>) -> anyhow::Re
     drop(ledger);
     // These supervisors have work of their own to undo, for which they need the lock.
     let has_work = |entry: &Entry| !entry.is_armed() && (entry.is_on_pods() || entry.mechanism == Mechanism::Requests);
+    let is_under_way = |entry: &Entry| is_starting(entry) && !has_work(entry) && selection.includes_all_of(entry);
+    for result in healed.iter_mut().filter(|it| is_under_way(&it.entry)) {
+        *result = heal_after_injection(cluster, result.entry.clone()).await?;
+    }
     let start = Instant::now();
     for Healed { entry, effect, .. } in healed.iter_mut().filter(|it| it.effect.is_ok() && has_work(&it.entry)) {
         while is_supervised(entry) && start.elapsed() < SUPERVISOR_TIMEOUT {
             tokio::time::sleep(POLL_INTERVAL).await;
-            entry.supervisor =
-                super::Log::read(cluster.dir())?.entries.get(&entry.id).and_then(|stored| stored.supervisor);
+            entry.supervisor = Log::read(cluster.dir())?.entries.get(&entry.id).and_then(|stored| stored.supervisor);
         }
         if is_supervised(entry) {
             *effect = Err(anyhow!("a member that carries the fault does not respond; the fault ends when it does"));
         }
     }
     Ok(healed)
+}
+
+/// Heals a fault that another command is injecting, once that has succeeded or failed.
+async fn heal_after_injection(cluster: &mut Cluster, entry: Entry) -> anyhow::Result<Healed> {
+    let start = Instant::now();
+    while Log::read(cluster.dir())?.entries.get(&entry.id).is_some_and(is_starting)
+        && start.elapsed() < SUPERVISOR_TIMEOUT
+    {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    let healed = Ledger::lock(cluster).await?.heal(cluster, Selection::Id(entry.id)).await.pop();
+    Ok(healed.unwrap_or_else(|| Healed { entry, effect: Ok("it had not started".to_owned()), has_effect: false }))
+}
+
+fn is_starting(entry: &Entry) -> bool {
+    matches!(entry.state, State::Starting { .. }) && is_supervised(entry)
 }
 
 impl Ledger {
@@ -205,8 +224,7 @@ impl Ledger {
             // The nodes report an effect only once, so the supervisor can no longer learn of it.
             self.change(entry.id, |entry| entry.receipt = Some(receipt));
         }
-        let is_starting = matches!(entry.state, State::Starting { .. });
-        if is_starting || entry.is_on_pods() || entry.mechanism == Mechanism::Requests {
+        if entry.is_on_pods() || entry.mechanism == Mechanism::Requests {
             self.end(entry.id);
         }
         Ok(())

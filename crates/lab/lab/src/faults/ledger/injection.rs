@@ -180,8 +180,8 @@ impl Ledger {
 
 /// Completes the entry of a fault that has been injected into a cluster with these `members`.
 fn confirm(entry: &mut Entry, active: &Active, duration: Option<Duration>, members: &[MemberName]) {
-    // If another command has ended the entry meanwhile, a supervisor undoes its own fault. Any other fault is in force.
-    if entry.state.is_open() || !matches!(active, Active::Pods(_) | Active::Api(_)) {
+    // If another command has ended the entry meanwhile, the caller undoes the fault, or the cluster has stopped.
+    if entry.state.is_open() {
         let from = now().saturating_sub(active.since().elapsed().as_millis().try_into().unwrap_or(0));
         entry.state = State::Active { from, until: due(from, duration) };
     }
