@@ -16,6 +16,12 @@ async fn run_all(ctl: &Ctl, commands: &[&str]) -> anyhow::Result<()> {
     Ok(())
 }
 
+/// Starts a cluster with the Deployment `web`. Its writes are repeated if a busy machine causes an election.
+async fn start_web(ctl: &Ctl, apiservers: usize) -> anyhow::Result<()> {
+    let up = format!("cluster up --detach --recovery squall --apiservers {apiservers}");
+    run_all(ctl, &[&up, "create deployment web --image=luksa/kubia:v1", "rollout status deployment web"]).await
+}
+
 async fn open_session(ctl: &Ctl) -> anyhow::Result<(UiServer, Session)> {
     let mut server = UiServer::start(ctl, "ui")?;
     let session = Session::open(&server.link().await?).await?;
@@ -40,8 +46,7 @@ async fn page_at(session: &Session, path: &str) -> anyhow::Result<String> {
 #[tokio::test]
 async fn every_kind_of_fault_has_its_mark_and_period_in_a_later_ui() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    let app = ["cluster up --detach", "create deployment web --image=luksa/kubia:v1", "rollout status deployment web"];
-    run_all(&ctl, &app).await.unwrap();
+    start_web(&ctl, 3).await.unwrap();
     // Each row has a fault, a part of its description, and what else the page must show at its mark.
     let faults = [
         ("kill node-2", "kill node-2", "2 of 3 nodes up"),
@@ -110,8 +115,7 @@ async fn past_follows_revisions_after_a_skewed_clock() {
 #[tokio::test]
 async fn healing_works_while_a_fault_on_pods_waits_for_a_quorum() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    let app = ["cluster up --detach", "create deployment web --image=luksa/kubia:v1", "rollout status deployment web"];
-    run_all(&ctl, &app).await.unwrap();
+    start_web(&ctl, 3).await.unwrap();
     let (_server, session) = open_session(&ctl).await.unwrap();
 
     // Dead apiservers cannot elect a leader, so there is nothing to wait for.
@@ -135,14 +139,14 @@ async fn healing_works_while_a_fault_on_pods_waits_for_a_quorum() {
 #[tokio::test]
 async fn members_outlive_the_page_and_the_page_outlives_its_cluster() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    run_all(&ctl, &["cluster up --detach --nodes 1", "create deployment old --image=luksa/kubia:v1"]).await.unwrap();
+    start_web(&ctl, 3).await.unwrap();
     let (server, session) = open_session(&ctl).await.unwrap();
     for action in ["inject=kill&of=apiserver-2", "heal=apiserver-2", "inject=pause&of=apiserver-2"] {
         assert!(session.post(action).await.unwrap().starts_with("HTTP/1.1 200"), "{action}");
     }
     server.stop().await.unwrap();
     let (_server, session) = open_session(&ctl).await.unwrap();
-    session.wait_for_texts(&["apiserver-2 is frozen", "deployments.apps/default/old"]).await.unwrap();
+    session.wait_for_texts(&["apiserver-2 is frozen", "deployments.apps/default/web"]).await.unwrap();
 
     ctl.succeed("cluster down").await.unwrap();
     session.wait_for_texts(&["The cluster is stopped"]).await.unwrap();
@@ -153,8 +157,7 @@ async fn members_outlive_the_page_and_the_page_outlives_its_cluster() {
 #[tokio::test]
 async fn fix_of_why_stays_beside_a_harmless_fault_and_is_not_shared() {
     let (_dir, ctl) = Scratch::new().unwrap();
-    let app = ["cluster up --detach", "create deployment web --image=luksa/kubia:v1", "rollout status deployment web"];
-    run_all(&ctl, &app).await.unwrap();
+    start_web(&ctl, 1).await.unwrap();
     let mut server = UiServer::start(&ctl, "ui --share 127.0.0.1:0").unwrap();
     let owner = Session::open(&server.link().await.unwrap()).await.unwrap();
     let viewer = Session::read_only(&server.link().await.unwrap()).unwrap();
@@ -185,7 +188,7 @@ async fn fix_of_why_stays_beside_a_harmless_fault_and_is_not_shared() {
 #[tokio::test]
 async fn half_done_update_shows_its_client_and_is_resumed_by_a_click() {
     let (dir, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach").await.unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1").await.unwrap();
     std::fs::write(dir.path().join("app.yaml"), CHAPTER_APP).unwrap();
     let Some((_server, browser)) = open_ui(&ctl).await.unwrap() else { return };
     browser.click("#run").await.unwrap();

@@ -36,7 +36,7 @@ pub async fn poll_members(dir: &Path, client: &Client, publisher: &watch::Sender
                 previous = found;
             }
             Err(error) if Cluster::exists(dir) => {
-                tracing::warn!(error = format!("{error:#}"), "failed to poll the cluster")
+                tracing::warn!(error = format!("{error:#}"), "failed to poll the cluster");
             }
             Err(_) => drop(publisher.send_replace(Environment::default())),
         }

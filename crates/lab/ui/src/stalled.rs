@@ -22,7 +22,7 @@ use crate::view::{App, ClusterView, WorkloadPhase};
 const MIN_QUERY_INTERVAL: Duration = Duration::from_secs(1);
 const MAX_EXPLANATION_AGE: Duration = Duration::from_secs(15);
 /// A query of a large cluster is slow, so the delay before the next query is this multiple of the last query's
-/// duration.
+/// duration. A query that has waited for a leader is slow too, so the delay is at most `MAX_EXPLANATION_AGE`.
 const QUERY_BACKOFF_FACTOR: u32 = 10;
 /// The number of stalled workloads for which a fix is looked for.
 const MAX_FIXES: usize = 8;
@@ -80,8 +80,10 @@ async fn explain(
                 }
                 Err(error) => tracing::debug!(%error, "failed to explain stalled workloads"),
             }
-            (last_query, delay) =
-                (Some((revision_now, start)), MIN_QUERY_INTERVAL.max(start.elapsed() * QUERY_BACKOFF_FACTOR));
+            (last_query, delay) = (
+                Some((revision_now, start)),
+                (start.elapsed() * QUERY_BACKOFF_FACTOR).clamp(MIN_QUERY_INTERVAL, MAX_EXPLANATION_AGE),
+            );
         }
         before = incomplete;
     }
