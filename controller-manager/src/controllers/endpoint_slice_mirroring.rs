@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use squall_api::Kind;
 use squall_api::core::v1::{EndpointAddress, EndpointSubset, Endpoints, Service};
 use squall_api::discovery::v1::{Endpoint, EndpointConditions, EndpointPort, EndpointSlice};
+use squall_api::labels::Selector;
 use squall_api::meta;
 
 use super::endpoint_slice::{MANAGED_BY, SERVICE_NAME};
@@ -65,8 +66,9 @@ impl Controller for EndpointSliceMirroringController {
     }
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
-        let mut slices = caches.endpoint_slices.in_namespace(&key.namespace);
-        slices.retain(|slice| is_mirror(slice) && slice.metadata.labels.get(SERVICE_NAME) == Some(&key.name));
+        let of_service = Selector::from_map(&[(SERVICE_NAME.to_owned(), key.name.clone())].into());
+        let mut slices = caches.endpoint_slices.selected_by(&key.namespace, &of_service);
+        slices.retain(|slice| is_mirror(slice));
         Some(Observed {
             service: caches.services.get(&key.namespace, &key.name),
             endpoints: caches.endpoints.get(&key.namespace, &key.name),

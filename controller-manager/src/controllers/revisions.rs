@@ -110,18 +110,15 @@ impl<K: OneKind> Snapshot<'_, K> {
 }
 
 /// Returns the revisions that may be relevant to an owner: its own revisions, orphaned revisions in its namespace, and
-/// revisions whose names could collide with a new revision. The cached objects are filtered before they are converted
-/// to typed revisions, because a namespace can have many unrelated revisions.
+/// revisions whose names could collide with a new revision. They are sorted by name.
 pub fn relevant(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
-    let prefix = format!("{}-", owner.name);
-    let is_relevant = |meta: &ObjectMeta| match meta::controller_of(meta) {
-        Some(controller) => controller.uid == owner.uid || meta.name.starts_with(&prefix),
-        None => true,
-    };
-    let cache = caches.untyped.cache(ControllerRevision::kind());
-    let all = cache.map(|cache| cache.in_namespace(&owner.namespace)).unwrap_or_default();
-    let relevant = all.iter().filter(|revision| is_relevant(revision.meta()));
-    relevant.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
+    let Some(cache) = caches.untyped.cache(ControllerRevision::kind()) else { return Vec::new() };
+    let similar = cache.with_prefix(&owner.namespace, &format!("{}-", owner.name));
+    let mut relevant = [cache.controlled_by(&owner.uid), cache.orphans_in(&owner.namespace), similar].concat();
+    relevant.retain(|revision| revision.meta().namespace == owner.namespace);
+    relevant.order_by(|a, b| a.meta().name.cmp(&b.meta().name));
+    relevant.dedup_by(|a, b| a.meta().name == b.meta().name);
+    relevant.iter().filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
 }
 
 /// Returns an owner's revisions, sorted, and the actions that adopt matching orphans.

@@ -147,14 +147,16 @@ macro_rules! caches {
                 }
             }
 
-            /// Returns every object of a kind, untyped.
+            /// Returns the objects of a kind in a namespace, untyped.
             #[must_use]
-            pub fn objects(&self, kind: CachedKind) -> Vec<Object> {
+            pub fn objects_in(&self, kind: CachedKind, namespace: &str) -> Vec<Object> {
                 match kind {
-                    $(CachedKind::$kind => self.$field.all().iter().map(|object| Object::from((**object).clone())).collect(),)*
-                    CachedKind::Aggregated(kind) => self.aggregated.all(kind).iter().map(|object| object.0.clone()).collect(),
+                    $(CachedKind::$kind => self.$field.in_namespace(namespace).iter().map(|object| Object::from((**object).clone())).collect(),)*
+                    CachedKind::Aggregated(kind) => {
+                        self.aggregated.all(kind).iter().filter(|object| object.meta().namespace == namespace).map(|object| object.0.clone()).collect()
+                    }
                     CachedKind::Untyped(kind) => {
-                        self.untyped.all(kind).iter().map(|object| object.0.clone()).collect()
+                        self.untyped.cache(kind).iter().flat_map(|cache| cache.in_namespace(namespace)).map(|object| object.0.clone()).collect()
                     }
                 }
             }

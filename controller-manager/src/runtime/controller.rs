@@ -27,6 +27,12 @@ use super::queue::{Attempt, Key, Queue};
 
 /// After a full resync, pause for this many times as long as the resync took.
 const RESYNC_COOLDOWN_FACTOR: u32 = 10;
+/// After a long reconciliation that found nothing to do, its key pauses for this many times as long. Otherwise, each change
+/// to a pod of a large workload could cost a visit to all of them.
+const IDLE_COOLDOWN_FACTOR: u32 = 10;
+/// A shorter pause would only cost a timer, and a longer one would delay the next real change.
+const MIN_IDLE_COOLDOWN: Duration = Duration::from_millis(2);
+const MAX_IDLE_COOLDOWN: Duration = Duration::from_millis(100);
 /// The maximum backoff of client-go's `DefaultControllerRateLimiter`.
 const KUBERNETES_MAX_BACKOFF_SECONDS: i64 = 1_000;
 
@@ -203,13 +209,19 @@ impl Runner {
         self.controller.prepare_boxed(&self.caches, key, self.executor.client()).await;
         // Read the cache revisions before observing, so that they are a lower bound on what the plan saw.
         let revisions = self.caches.revisions();
+        let start = Instant::now();
         let plan = self.controller.observe_and_plan(&self.caches, key, failure.as_deref());
         let Some(plan) = plan else { return (Attempt::Succeeded, Duration::ZERO) };
         if let Some(after) = plan.requeue_after {
             self.queue.add_after(key.clone(), after);
         }
         if plan.actions.is_empty() {
-            return (Attempt::Succeeded, plan.cooldown);
+            // In a simulation, planning takes no time.
+            let pause = start.elapsed().saturating_mul(IDLE_COOLDOWN_FACTOR).min(MAX_IDLE_COOLDOWN);
+            return (
+                Attempt::Succeeded,
+                if pause < MIN_IDLE_COOLDOWN { plan.cooldown } else { plan.cooldown.max(pause) },
+            );
         }
         let least = if lean::is_without_network_faults() { self.lean_cooldown } else { Duration::ZERO };
         let attempt = self.execute(key, plan.actions, revisions).await;

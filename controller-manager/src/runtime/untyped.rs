@@ -7,9 +7,10 @@ use std::sync::Arc;
 use futures_util::future::{FutureExt, pending};
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use squall_api::kinds::{Meta, OneKind};
+use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
-use squall_client::{Cache, Client, Error};
+use squall_client::{Cache, Client, Error, Selects};
 use squall_server::first_of;
 
 use super::cached_kind::CachedKind;
@@ -27,6 +28,13 @@ impl Meta for Untyped {
 
     fn meta_mut(&mut self) -> &mut ObjectMeta {
         self.0.meta_mut()
+    }
+}
+
+impl Selects for Untyped {
+    fn selector(&self) -> Option<Selector> {
+        let selector = serde_json::from_value(self.0.to_json().pointer_mut("/spec/selector")?.take()).ok()?;
+        Selector::from_label_selector(Some(&selector))
     }
 }
 
@@ -103,6 +111,13 @@ impl Caches {
     pub fn controlled_by_as<K: OneKind + TryFrom<Object>>(&self, uid: &str) -> Vec<K> {
         let cache = self.untyped.cache(K::kind());
         cache.map(|cache| cache.controlled_by(uid)).unwrap_or_default().iter().filter_map(typed).collect()
+    }
+
+    /// Returns the keys of the objects of a schema-defined kind whose `spec.selector` selects an object.
+    #[must_use]
+    pub fn keys_selecting(&self, kind: Kind, selected: &ObjectMeta) -> Vec<Key> {
+        let found = self.untyped.cache(kind).map(|cache| cache.selecting(&selected.namespace, &selected.labels));
+        found.iter().flatten().map(|object| Key::new(&selected.namespace, &object.meta().name)).collect()
     }
 
     /// Returns the keys of all objects of a schema-defined kind.

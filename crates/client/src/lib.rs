@@ -68,7 +68,7 @@ mod write_batch;
 
 pub use access::{Identity, Review};
 pub use api::{Api, DeleteParams, manifest};
-pub use cache::{Cache, Change};
+pub use cache::{Cache, Change, Selects};
 pub use client::{Client, Gate, RequestGate};
 pub use election::{Elector, ElectorConfig, IdleRenewal, Term};
 pub use endpoints::{Connect, over_tls};

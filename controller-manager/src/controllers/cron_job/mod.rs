@@ -98,9 +98,8 @@ impl Controller for CronJobController {
 fn taken_names(caches: &Caches, cron_job: &CronJob) -> Vec<String> {
     let own = &cron_job.metadata;
     let prefix = format!("{}-", cron_job.metadata.name);
-    let is_other = |job: &ObjectMeta| {
-        job.name.starts_with(&prefix) && meta::controller_of(job).is_none_or(|owner| owner.uid != own.uid)
-    };
-    let jobs = caches.untyped.cache(Job::kind()).map(|cache| cache.in_namespace(&own.namespace)).unwrap_or_default();
+    let is_other = |job: &ObjectMeta| meta::controller_of(job).is_none_or(|owner| owner.uid != own.uid);
+    let jobs =
+        caches.untyped.cache(Job::kind()).map(|cache| cache.with_prefix(&own.namespace, &prefix)).unwrap_or_default();
     jobs.iter().map(|job| job.meta()).filter(|job| is_other(job)).map(|job| job.name.clone()).collect()
 }

@@ -28,8 +28,6 @@ use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, DaemonSet};
 use squall_api::core::v1::{Node, Pod};
 use squall_api::kinds::OneKind;
-use squall_api::labels::Selector;
-use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_platform::time::Instant;
 use squall_server::Timing;
@@ -94,7 +92,7 @@ impl Controller for DaemonSetController {
                 CachedKind::Pod | CachedKind::Untyped(_) => match meta::controller_of(meta) {
                     Some(owner) if owner.kind == "DaemonSet" => keys.push(Key::new(&meta.namespace, &owner.name)),
                     Some(_) => {}
-                    None => keys.extend(matching_sets(caches, meta)),
+                    None => keys.extend(caches.keys_selecting(DaemonSet::kind(), meta)),
                 },
                 _ => {}
             }
@@ -118,8 +116,7 @@ impl Controller for DaemonSetController {
         let generation = set.status.observed_generation;
         let failure_backoff = self.failure_backoff.observe(key, generation, failed, &self.timing, Instant::now());
         let ready_for = self.readiness.observe(key, pods.iter().map(AsRef::as_ref));
-        let orphans = caches.pods.controlled_by("");
-        pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
+        pods.extend(caches.pods.orphans_in(&key.namespace));
         let nodes = in_update_order(caches.nodes.all(), &set);
         let revisions = revisions::relevant(caches, &set.metadata);
         Some(Observed { set, nodes, pods, revisions, ready_for, failure_backoff })
@@ -136,13 +133,4 @@ fn in_update_order(mut nodes: Vec<Arc<Node>>, set: &DaemonSet) -> Vec<Arc<Node>>
     (&set.metadata.uid, set.metadata.generation).hash(&mut hasher);
     fastrand::Rng::with_seed(hasher.finish()).shuffle(&mut nodes);
     nodes
-}
-
-/// Returns the DaemonSets whose selectors match an orphaned object.
-fn matching_sets(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
-    let selects = |set: &DaemonSet| {
-        Selector::from_label_selector(set.spec.selector.as_ref()).is_some_and(|selector| selector.matches(&meta.labels))
-    };
-    let sets = caches.list_as::<DaemonSet>(&meta.namespace);
-    sets.iter().filter(|set| selects(set)).map(|set| Key::new(&meta.namespace, &set.metadata.name)).collect()
 }

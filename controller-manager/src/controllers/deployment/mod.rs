@@ -25,7 +25,6 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
-use squall_api::labels::Selector;
 use squall_api::meta;
 use squall_server::Timing;
 
@@ -42,7 +41,7 @@ pub struct Observed {
     pub deployment: Arc<Deployment>,
     /// The Deployment's ReplicaSets, and the orphaned ReplicaSets in its namespace.
     pub replica_sets: Vec<Arc<ReplicaSet>>,
-    /// Names of the ReplicaSets in the namespace that this Deployment does not control.
+    /// Names that a new ReplicaSet could get, but that belong to ReplicaSets which this Deployment does not control.
     pub taken_names: Vec<String>,
     /// Number of non-terminal pods of each ReplicaSet, including terminating pods, in the order of `replica_sets`.
     pub pod_counts: Vec<usize>,
@@ -82,10 +81,9 @@ impl Controller for DeploymentController {
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Observed> {
         let deployment = caches.deployments.get(&key.namespace, &key.name)?;
         let mut replica_sets = caches.replica_sets.controlled_by(&deployment.metadata.uid);
-        let orphans = caches.replica_sets.controlled_by("");
-        replica_sets.extend(orphans.into_iter().filter(|rs| rs.metadata.namespace == key.namespace));
-        let in_namespace = caches.replica_sets.in_namespace(&key.namespace);
-        let others = in_namespace
+        replica_sets.extend(caches.replica_sets.orphans_in(&key.namespace));
+        let similar = caches.replica_sets.with_prefix(&key.namespace, &revision::name_prefix(&key.name));
+        let others = similar
             .iter()
             .filter(|rs| meta::controller_of(&rs.metadata).is_none_or(|o| o.uid != deployment.metadata.uid));
         let pods = replica_sets.iter().map(|rs| {
@@ -107,12 +105,8 @@ impl Controller for DeploymentController {
 }
 
 fn matching_deployments(caches: &Caches, meta: &squall_api::metav1::v1::ObjectMeta) -> Vec<Key> {
-    let selects = |deployment: &Deployment| {
-        Selector::from_label_selector(deployment.spec.selector.as_ref())
-            .is_some_and(|selector| selector.matches(&meta.labels))
-    };
-    let deployments = caches.deployments.in_namespace(&meta.namespace);
-    deployments.iter().filter(|d| selects(d)).map(|d| Key::new(&d.metadata.namespace, &d.metadata.name)).collect()
+    let deployments = caches.deployments.selecting(&meta.namespace, &meta.labels);
+    deployments.iter().map(|deployment| Key::new(&meta.namespace, &deployment.metadata.name)).collect()
 }
 
 fn deployment_of_pod(caches: &Caches, pod: &squall_api::metav1::v1::ObjectMeta) -> Option<Key> {

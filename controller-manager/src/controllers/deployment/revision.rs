@@ -22,6 +22,12 @@ pub fn new_replica_set_name(deployment: &Deployment) -> String {
     format!("{truncated}-{hash}")
 }
 
+/// Returns how every result of [`new_replica_set_name`] starts. A long name is truncated to make room for the hash.
+pub fn name_prefix(deployment: &str) -> String {
+    const NEVER_TRUNCATED: usize = 240;
+    deployment.get(..NEVER_TRUNCATED).map_or_else(|| format!("{deployment}-"), str::to_owned)
+}
+
 /// Builds the ReplicaSet for the Deployment's template.
 pub fn new_replica_set(deployment: &Deployment, revision: i64, replicas: i32, max_replicas: i32) -> ReplicaSet {
     let hash = hash::pod_template_hash(&deployment.spec.template, deployment.status.collision_count);

@@ -10,11 +10,13 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use squall_api::core::v1::Pod;
-use squall_api::disruption::{ExpectedScale, budget, expected_scale, failed, is_for, is_relative};
+use squall_api::disruption::{ExpectedScale, budget, expected_scale, failed, is_relative};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
-use squall_api::metav1::v1::OwnerReference;
+use squall_api::metav1::v1::{ObjectMeta, OwnerReference};
 use squall_api::policy::v1::PodDisruptionBudget;
+use squall_client::Selects;
+use squall_collections::Order;
 use squall_server::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
@@ -49,10 +51,6 @@ impl Controller for DisruptionController {
 
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         let Some(meta) = change.latest() else { return Vec::new() };
-        let budgets = || {
-            let budgets = caches.disruption_budgets.in_namespace(&meta.namespace);
-            budgets.into_iter().map(move |budget| Key::new(&meta.namespace, &budget.metadata.name))
-        };
         match change.kind {
             CachedKind::PodDisruptionBudget => vec![Key::new(&meta.namespace, &meta.name)],
             CachedKind::Pod => {
@@ -60,13 +58,24 @@ impl Controller for DisruptionController {
                     .pods
                     .get(&meta.namespace, &meta.name)
                     .filter(|pod| stale::disruption_condition(pod).is_some());
-                budgets().chain(pod.map(|pod| pod_key(&pod))).collect()
+                let mut keys = budgets_of(caches, change.old_and_new());
+                keys.extend(pod.map(|pod| pod_key(&pod)));
+                keys
             }
             // These kinds can have a scale subresource, which determines the expected number of pods.
             CachedKind::Deployment
             | CachedKind::ReplicaSet
             | CachedKind::ReplicationController
-            | CachedKind::Untyped(_) => budgets().collect(),
+            | CachedKind::Untyped(_)
+                if !caches.disruption_budgets.is_empty() =>
+            {
+                let mut owners = Vec::from_iter(change.old_and_new().map(|meta| meta.uid.clone()));
+                owners.dedup();
+                let sets = Vec::from_iter(owners.iter().flat_map(|uid| caches.replica_sets.controlled_by(uid)));
+                let owners = owners.iter().chain(sets.iter().map(|set| &set.metadata.uid));
+                let pods = Vec::from_iter(owners.flat_map(|uid| caches.pods.controlled_by(uid)));
+                budgets_of(caches, pods.iter().map(|pod| &pod.metadata))
+            }
             _ => Vec::new(),
         }
     }
@@ -85,8 +94,8 @@ impl Controller for DisruptionController {
             return caches.pods.get(&key.namespace, name).map(Observed::Pod);
         }
         let budget = caches.disruption_budgets.get(&key.namespace, &key.name)?;
-        let mut pods = caches.pods.in_namespace(&key.namespace);
-        pods.retain(|pod| is_for(&budget, pod));
+        let pods =
+            budget.selector().map(|selector| caches.pods.selected_by(&key.namespace, &selector)).unwrap_or_default();
         let find = |namespace: &str, owner: &OwnerReference| scale::of_controller(caches, namespace, owner);
         let expected = if is_relative(&budget) {
             expected_scale(pods.iter().map(AsRef::as_ref), find)
@@ -103,6 +112,17 @@ impl Controller for DisruptionController {
             Observed::Pod(pod) => stale::plan(&pod, self.timing.seconds(120), now),
         }
     }
+}
+
+/// Returns the budgets that select any of these pods, sorted by name.
+fn budgets_of<'a>(caches: &Caches, pods: impl Iterator<Item = &'a ObjectMeta>) -> Vec<Key> {
+    let mut pods = Vec::from_iter(pods);
+    pods.dedup_by_key(|pod| (&pod.namespace, &pod.labels));
+    let budgets = pods.iter().flat_map(|pod| caches.disruption_budgets.selecting(&pod.namespace, &pod.labels));
+    let mut keys = Vec::from_iter(budgets.map(|budget| Key::new(&budget.metadata.namespace, &budget.metadata.name)));
+    keys.order_by(|a, b| a.name.cmp(&b.name));
+    keys.dedup();
+    keys
 }
 
 fn pod_key(pod: &Pod) -> Key {

@@ -10,8 +10,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::core::v1::{Pod, Service};
 use squall_api::discovery::v1::EndpointSlice;
-use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
+use squall_client::Selects;
 use squall_endpoints::members;
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
@@ -64,11 +64,8 @@ impl Controller for EndpointSliceController {
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
         let service = caches.services.get(&key.namespace, &key.name)?;
-        let selector = Selector::from_map(&service.spec.selector);
-        let pods =
-            caches.pods.in_namespace(&key.namespace).into_iter().filter(|pod| selector.matches(&pod.metadata.labels));
+        let pods = managed_pods(caches, &service);
         let slices = caches.endpoint_slices.controlled_by(&service.metadata.uid);
-        let pods: Vec<_> = pods.collect();
         let nodes: BTreeSet<&String> = pods.iter().map(|pod| &pod.spec.node_name).collect();
         let zone_of = |name: &String| topology::zone(&caches.nodes.get("", name)?.metadata).cloned();
         let zones = nodes.into_iter().filter_map(|name| zone_of(name).map(|zone| (name.clone(), zone))).collect();
@@ -87,13 +84,8 @@ pub fn affected_services(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         match change.kind {
             CachedKind::Service => keys.push(Key::new(&meta.namespace, &meta.name)),
             CachedKind::Pod => {
-                let selects = |service: &&Arc<Service>| {
-                    !service.spec.selector.is_empty()
-                        && Selector::from_map(&service.spec.selector).matches(&meta.labels)
-                };
-                let services = caches.services.in_namespace(&meta.namespace);
-                let selecting = services.iter().filter(selects);
-                keys.extend(selecting.map(|service| Key::new(&meta.namespace, &service.metadata.name)));
+                let services = caches.services.selecting(&meta.namespace, &meta.labels);
+                keys.extend(services.iter().map(|service| Key::new(&meta.namespace, &service.metadata.name)));
             }
             _ => {}
         }
@@ -120,6 +112,12 @@ fn plan(observed: &Observed) -> Plan {
     let cooldown =
         COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { cooldown, ..Plan::of(plan::reconcile(service, groups, &slices)) }
+}
+
+/// Returns the pods that a Service selects, unless its endpoints are managed externally.
+pub fn managed_pods(caches: &Caches, service: &Service) -> Vec<Arc<Pod>> {
+    let selector = service.selector().filter(|_| is_managed(service));
+    selector.map(|selector| caches.pods.selected_by(&service.metadata.namespace, &selector)).unwrap_or_default()
 }
 
 /// Returns whether the endpoint controllers manage the Service's endpoints.

@@ -8,11 +8,10 @@ use jiff::Timestamp;
 use squall_api::Kind;
 use squall_api::core::v1::{EndpointAddress, EndpointPort, EndpointSubset, Endpoints, Pod, Service};
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
-use squall_api::labels::Selector;
 use squall_collections::Order;
 use squall_endpoints::members::{find_port, hostname, reference};
 
-use super::endpoint_slice::{affected_services, is_managed};
+use super::endpoint_slice::{affected_services, is_managed, managed_pods};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
@@ -54,15 +53,7 @@ impl Controller for EndpointsController {
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
         let service = caches.services.get(&key.namespace, &key.name);
-        let pods = match &service {
-            Some(service) if is_managed(service) => {
-                let selector = Selector::from_map(&service.spec.selector);
-                let mut pods = caches.pods.in_namespace(&key.namespace);
-                pods.retain(|pod| selector.matches(&pod.metadata.labels));
-                pods
-            }
-            _ => Vec::new(),
-        };
+        let pods = service.as_ref().map(|service| managed_pods(caches, service)).unwrap_or_default();
         Some(Observed { service, pods, endpoints: caches.endpoints.get(&key.namespace, &key.name) })
     }
 

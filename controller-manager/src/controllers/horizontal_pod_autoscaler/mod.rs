@@ -143,8 +143,7 @@ fn selected_pods(caches: &Caches, namespace: &str, scale: &Scale) -> Vec<Arc<Pod
     if selector.is_everything() {
         return Vec::new();
     }
-    let pods = caches.pods.in_namespace(namespace);
-    pods.into_iter().filter(|pod| selector.matches(&pod.metadata.labels)).collect()
+    caches.pods.selected_by(namespace, &selector)
 }
 
 fn conflicting_autoscalers(caches: &Caches, key: &Key, pods: &[Arc<Pod>]) -> Vec<String> {

@@ -32,8 +32,6 @@ use jiff::Timestamp;
 use squall_api::batch::v1::Job;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::OneKind;
-use squall_api::labels::Selector;
-use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_server::Timing;
 
@@ -94,7 +92,7 @@ impl Controller for JobController {
                 CachedKind::Pod => match meta::controller_of(meta) {
                     Some(owner) if owner.kind == "Job" => keys.push(Key::new(&meta.namespace, &owner.name)),
                     Some(_) => {}
-                    None => keys.extend(matching_jobs(caches, meta)),
+                    None => keys.extend(caches.keys_selecting(Job::kind(), meta)),
                 },
                 CachedKind::Untyped(kind) if kind == Job::kind() => keys.push(Key::new(&meta.namespace, &meta.name)),
                 _ => {}
@@ -129,8 +127,7 @@ impl Controller for JobController {
         };
         let mut pods = caches.pods.controlled_by(&job.metadata.uid);
         let (failures, started_at) = self.tracker.observe(key, &job, &pods, squall_server::faults::now());
-        let orphans = caches.pods.controlled_by("");
-        pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
+        pods.extend(caches.pods.orphans_in(&key.namespace));
         Some(Observed::Job(Box::new(ObservedJob {
             job,
             pods,
@@ -146,14 +143,4 @@ impl Controller for JobController {
             Observed::AbandonedPod(pod) => Plan::of(vec![orphans::release(&pod)]),
         }
     }
-}
-
-/// Returns the Jobs whose selectors match an orphaned pod.
-fn matching_jobs(caches: &Caches, pod: &ObjectMeta) -> Vec<Key> {
-    let selects = |job: &Job| {
-        let selector = Selector::from_label_selector(job.spec.selector.as_ref());
-        selector.is_some_and(|selector| selector.matches(&pod.labels))
-    };
-    let jobs = caches.list_as::<Job>(&pod.namespace);
-    jobs.iter().filter(|job| selects(job)).map(|job| Key::new(&pod.namespace, &job.metadata.name)).collect()
 }

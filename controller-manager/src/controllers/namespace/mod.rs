@@ -50,7 +50,7 @@ impl Controller for NamespaceController {
         let is_terminating = namespace.metadata.deletion_timestamp.is_some();
         let all: Vec<CachedKind> = caches.kinds().into_iter().filter(|kind| kind.info().is_namespaced()).collect();
         let kinds = all.iter().filter(|_| is_terminating);
-        let objects = kinds.flat_map(|kind| caches.objects(*kind)).filter(|object| object.meta().namespace == key.name);
+        let objects = kinds.flat_map(|kind| caches.objects_in(*kind, &key.name));
         let deleted = parse_resource_version(&namespace.metadata.resource_version).ok().filter(|_| is_terminating);
         // Wait for the CRD cache too: a kind that was defined before the deletion may have objects in this namespace.
         let needed = all.iter().chain([&CachedKind::CustomResourceDefinition]);

@@ -15,6 +15,7 @@ use squall_api::event_record::ObjectId;
 use squall_api::labels::Selector;
 use squall_api::metav1::v1::{ObjectMeta, Time};
 use squall_api::{Kind, Object, Resource, meta};
+use squall_client::Selects;
 use squall_server::Timing;
 
 use super::availability::ReadinessTracker;
@@ -251,7 +252,7 @@ impl Controller for ReplicationControllerController {
 
 fn keys<K>(change: &ObjectChange, owners: &squall_client::Cache<K>) -> Vec<Key>
 where
-    K: Replicated + TryFrom<Object, Error = Kind> + Send + Sync,
+    K: Replicated + Selects + TryFrom<Object, Error = Kind> + Send + Sync,
 {
     let mut keys = Vec::new();
     for meta in change.old_and_new() {
@@ -261,12 +262,8 @@ where
                 Some(owner) if owner.kind == K::INFO.kind => keys.push(Key::new(&meta.namespace, &owner.name)),
                 Some(_) => {}
                 None => {
-                    let selects =
-                        |owner: &&Arc<K>| owner.owner().is_some_and(|owner| owner.selector.matches(&meta.labels));
-                    let in_namespace = owners.in_namespace(&meta.namespace);
-                    keys.extend(
-                        in_namespace.iter().filter(selects).map(|owner| Key::new(&meta.namespace, &owner.meta().name)),
-                    );
+                    let selecting = owners.selecting(&meta.namespace, &meta.labels);
+                    keys.extend(selecting.iter().map(|owner| Key::new(&meta.namespace, &owner.meta().name)));
                 }
             },
             _ => {}
@@ -293,8 +290,7 @@ where
     };
     let owner = object.owner()?;
     let mut pods = caches.pods.controlled_by(&owner.meta.uid);
-    let orphans = caches.pods.controlled_by("");
-    pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == owner.meta.namespace));
+    pods.extend(caches.pods.orphans_in(&key.namespace));
     let mut sibling_pods_per_node = HashMap::new();
     // The number of pods per node is used only to choose which pods to delete, so count them only if there are too many
     // pods.

@@ -24,7 +24,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, StatefulSet};
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
-use squall_api::kinds::{Meta, OneKind};
+use squall_api::kinds::OneKind;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, meta};
 use squall_server::Timing;
@@ -96,8 +96,7 @@ impl Controller for StatefulSetController {
             return None;
         };
         let mut pods = caches.pods.controlled_by(&set.metadata.uid);
-        let orphans = caches.pods.controlled_by("");
-        pods.extend(orphans.into_iter().filter(|pod| pod.metadata.namespace == key.namespace));
+        pods.extend(caches.pods.orphans_in(&key.namespace));
         Some(Observed {
             ready_for: self.readiness.observe(key, pods.iter().map(AsRef::as_ref)),
             revisions: revisions::relevant(caches, &set.metadata),
@@ -124,10 +123,11 @@ fn owner(meta: &ObjectMeta) -> Option<&str> {
 /// Returns the StatefulSets whose claim naming pattern matches the claim.
 fn sets_for_claim(caches: &Caches, claim: &ObjectMeta) -> Vec<Key> {
     let Some((prefix, _)) = claim.name.rsplit_once('-') else { return Vec::new() };
-    let sets = caches.untyped.cache(StatefulSet::kind()).map(|cache| cache.in_namespace(&claim.namespace));
-    let names = sets.iter().flatten().map(|set| &set.meta().name);
-    let matching = names.filter(|name| prefix.strip_suffix(name.as_str()).is_some_and(|prefix| prefix.ends_with('-')));
-    matching.map(|name| Key::new(&claim.namespace, name)).collect()
+    let Some(sets) = caches.untyped.cache(StatefulSet::kind()) else { return Vec::new() };
+    let names = prefix.match_indices('-').filter_map(|(dash, _)| prefix.get(dash..)?.strip_prefix('-'));
+    let mut names = Vec::from_iter(names.filter(|name| sets.get(&claim.namespace, name).is_some()));
+    names.sort_unstable();
+    names.into_iter().map(|name| Key::new(&claim.namespace, name)).collect()
 }
 
 fn claims_of(caches: &Caches, set: &StatefulSet, pods: &[Arc<Pod>]) -> BTreeMap<String, PersistentVolumeClaim> {

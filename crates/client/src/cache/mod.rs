@@ -1,7 +1,10 @@
 //! A local copy of a collection that a watch keeps up to date, and the revision that the copy has reached. Controllers
 //! read from such caches.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+mod labels;
+mod objects;
+
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -9,12 +12,16 @@ use std::time::Duration;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use parking_lot::{RwLock, RwLockReadGuard};
 use squall_api::kinds::Meta;
-use squall_api::{Kind, Object, meta};
+use squall_api::labels::{Labels, Selector};
+use squall_api::{Kind, Object};
 use tokio::sync::{Notify, watch};
 
 use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
+pub use labels::Selects;
+use labels::{LabelIndex, SelectorIndex};
+use objects::{Objects, with_prefix};
 
 /// How long a cache waits for the changes up to a revision that a reader needs. If none comes, the revision is probably
 /// a change of another collection, and the cache asks the apiserver to confirm that.
@@ -55,59 +62,6 @@ struct Inner<K> {
     is_behind: Notify,
 }
 
-struct Objects<K> {
-    by_key: BTreeMap<Key, Arc<K>>,
-    /// Objects by the UID of their controller. Objects without a controller are under the empty UID.
-    by_owner: HashMap<String, BTreeMap<Key, Arc<K>>>,
-    /// Objects by the group that `group_of` assigns to them.
-    by_group: HashMap<String, BTreeMap<Key, Arc<K>>>,
-    group_of: fn(&K) -> &str,
-}
-
-impl<K: Meta> Objects<K> {
-    fn insert(&mut self, object: Arc<K>) -> Option<Arc<K>> {
-        let key = key(object.as_ref());
-        if let Some(old) = self.replace(&key, &object) {
-            return Some(old);
-        }
-        let old = self.remove(&key);
-        self.by_owner.entry(owner(object.as_ref()).to_owned()).or_default().insert(key.clone(), object.clone());
-        self.by_group.entry((self.group_of)(&object).to_owned()).or_default().insert(key.clone(), object.clone());
-        self.by_key.insert(key, object);
-        old
-    }
-
-    /// Replaces an object in place if its index keys are unchanged, which is the common case. Otherwise returns `None`.
-    fn replace(&mut self, key: &Key, object: &Arc<K>) -> Option<Arc<K>> {
-        let stored = self.by_key.get_mut(key)?;
-        let owner = owner(object.as_ref());
-        let group = (self.group_of)(object);
-        if owner != self::owner(stored.as_ref()) || group != (self.group_of)(stored) {
-            return None;
-        }
-        for index in [self.by_owner.get_mut(owner), self.by_group.get_mut(group)] {
-            object.clone_into(index?.get_mut(key)?);
-        }
-        Some(std::mem::replace(stored, object.clone()))
-    }
-
-    fn remove(&mut self, key: &Key) -> Option<Arc<K>> {
-        let old = self.by_key.remove(key)?;
-        remove_from_index(&mut self.by_owner, owner(old.as_ref()), key);
-        remove_from_index(&mut self.by_group, (self.group_of)(&old), key);
-        Some(old)
-    }
-}
-
-fn remove_from_index<K>(index: &mut HashMap<String, BTreeMap<Key, Arc<K>>>, value: &str, key: &Key) {
-    if let Some(keys) = index.get_mut(value) {
-        keys.remove(key);
-        if keys.is_empty() {
-            index.remove(value);
-        }
-    }
-}
-
 fn typed<K: TryFrom<Object, Error = Kind>>(object: Object) -> Result<K, Error> {
     K::try_from(object).map_err(|kind| {
         let message = format!("the watch of a cache delivered a {}", kind.info().kind);
@@ -133,10 +87,6 @@ fn key<K: Meta>(object: &K) -> Key {
     Arc::new((object.meta().namespace.clone(), object.meta().name.clone()))
 }
 
-fn owner<K: Meta>(object: &K) -> &str {
-    meta::controller_of(object.meta()).map_or("", |owner| &owner.uid)
-}
-
 impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// Creates an empty cache; [`Cache::follow`] fills it.
     #[must_use]
@@ -148,9 +98,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// name. [`Cache::group`] reads this index.
     #[must_use]
     pub fn grouped(group_of: fn(&K) -> &str) -> Self {
-        let objects = Objects { by_key: BTreeMap::new(), by_owner: HashMap::new(), by_group: HashMap::new(), group_of };
         let inner = Arc::new(Inner {
-            objects: RwLock::new(objects),
+            objects: RwLock::new(Objects::new(group_of)),
             revision: watch::Sender::new(0),
             needed: AtomicU64::new(0),
             is_behind: Notify::new(),
@@ -333,13 +282,53 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// Returns all objects of a namespace, sorted by name.
     #[must_use]
     pub fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
-        let from = Arc::new((namespace.to_owned(), String::new()));
-        self.read()
-            .by_key
-            .range(from..)
-            .take_while(|(key, _)| key.0 == namespace)
-            .map(|(_, object)| object.clone())
-            .collect()
+        self.with_prefix(namespace, "")
+    }
+
+    /// Returns the objects of a namespace whose names start with `prefix`, sorted by name.
+    #[must_use]
+    pub fn with_prefix(&self, namespace: &str, prefix: &str) -> Vec<Arc<K>> {
+        with_prefix(&self.read().by_key, namespace, prefix)
+    }
+
+    /// Returns the objects of a namespace that a selector selects, sorted by name.
+    #[must_use]
+    pub fn selected_by(&self, namespace: &str, selector: &Selector) -> Vec<Arc<K>> {
+        if self.read().by_label.is_none() {
+            let (mut objects, mut index) = (self.write(), LabelIndex::default());
+            objects.by_key.iter().for_each(|(key, object)| index.update(key, None, Some(&object.meta().labels)));
+            objects.by_label = Some(index);
+        }
+        let objects = self.read();
+        let mut found = match objects.by_label.as_ref().and_then(|index| index.candidates(namespace, selector)) {
+            Some(keys) => keys.into_iter().filter_map(|key| objects.by_key.get(key)).cloned().collect(),
+            None => with_prefix(&objects.by_key, namespace, ""),
+        };
+        drop(objects);
+        found.retain(|object| selector.matches(&object.meta().labels));
+        found
+    }
+
+    /// Returns the objects of a namespace whose selectors match these labels, sorted by name.
+    #[must_use]
+    pub fn selecting(&self, namespace: &str, labels: &Labels) -> Vec<Arc<K>>
+    where
+        K: Selects,
+    {
+        if self.read().by_selector.is_none() {
+            let (mut objects, mut index) = (self.write(), SelectorIndex::new(K::selector));
+            objects.by_key.iter().for_each(|(key, object)| index.update(key, Some(object)));
+            objects.by_selector = Some(index);
+        }
+        let objects = self.read();
+        let keys = objects.by_selector.iter().flat_map(|index| index.selecting(namespace, labels));
+        keys.filter_map(|key| objects.by_key.get(key)).cloned().collect()
+    }
+
+    /// Returns the objects of a namespace that have no controller, sorted by name.
+    #[must_use]
+    pub fn orphans_in(&self, namespace: &str) -> Vec<Arc<K>> {
+        self.read().by_owner.get("").map(|orphans| with_prefix(orphans, namespace, "")).unwrap_or_default()
     }
 
     /// Returns the objects whose controller has this UID. An empty UID selects the objects without a controller.
@@ -364,6 +353,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Default for Cache<K>
 #[cfg(test)]
 mod tests {
     use super::*;
+    use serde_json::json;
+    use squall_api::apps::v1::ReplicaSet;
     use squall_api::core::v1::Pod;
     use squall_api::metav1::v1::OwnerReference;
 
@@ -386,6 +377,60 @@ mod tests {
         let asks = async || tokio::time::timeout(PROGRESS_DELAY * 2, cache.stays_behind()).await.is_ok();
         assert_eq!((cache.known_revision(), asks().await), (5, false));
         assert_eq!((cache.reached_revision(), asks().await), (5, true));
+    }
+
+    fn random_labels(random: &mut fastrand::Rng) -> Labels {
+        let labels = ["a", "b", "c"].map(|key| random.bool().then(|| (key.to_owned(), random.u8(..3).to_string())));
+        labels.into_iter().flatten().collect()
+    }
+
+    fn random_set(random: &mut fastrand::Rng) -> ReplicaSet {
+        let expression = json!({
+            "key": random.choice(["a", "b", "c"]),
+            "operator": random.choice(["In", "In", "NotIn", "Exists", "DoesNotExist", "Unknown"]),
+            "values": [random.u8(..3).to_string(), random.u8(..3).to_string()],
+        });
+        let expressions = Vec::from_iter(random.bool().then_some(expression));
+        let metadata = json!({
+            "namespace": random.choice(["x", "xy"]),
+            "name": random.u8(..25).to_string(),
+            "labels": random_labels(random),
+            "ownerReferences": [{"uid": "owner", "controller": random.bool()}],
+        });
+        let selector = json!({"matchLabels": random_labels(random), "matchExpressions": expressions});
+        serde_json::from_value(json!({"metadata": metadata, "spec": {"selector": selector}})).unwrap()
+    }
+
+    #[test]
+    fn indexes_agree_with_scans() {
+        for seed in 0..20 {
+            let random = &mut fastrand::Rng::with_seed(seed);
+            let cache = Cache::<ReplicaSet>::new();
+            // The first lookup builds the label indexes from the objects that are already there.
+            (0..seed).for_each(|_| cache.insert_for_test(random_set(random), 1));
+            for _ in 0..200 {
+                match random.u8(..4) {
+                    0 => drop(cache.write().remove(&key(&random_set(random)))),
+                    _ => cache.insert_for_test(random_set(random), 1),
+                }
+                let probe = random_set(random);
+                let (namespace, labels) = (&probe.metadata.namespace, &probe.metadata.labels);
+                let scan = |accepts: &dyn Fn(&ReplicaSet) -> bool| {
+                    Vec::from_iter(
+                        cache.all().into_iter().filter(|set| set.metadata.namespace == *namespace && accepts(set)),
+                    )
+                };
+                let selector = probe.selector().unwrap_or_default();
+                let selected = scan(&|set| selector.matches(&set.metadata.labels));
+                assert_eq!(cache.selected_by(namespace, &selector), selected, "seed {seed}");
+                let selecting = scan(&|set| set.selector().is_some_and(|selector| selector.matches(labels)));
+                assert_eq!(cache.selecting(namespace, labels), selecting, "seed {seed}");
+                let orphans = scan(&|set| squall_api::meta::controller_of(&set.metadata).is_none());
+                assert_eq!(cache.orphans_in(namespace), orphans, "seed {seed}");
+                let prefixed = scan(&|set| set.metadata.name.starts_with('1'));
+                assert_eq!(cache.with_prefix(namespace, "1"), prefixed, "seed {seed}");
+            }
+        }
     }
 
     #[test]
