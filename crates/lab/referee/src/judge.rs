@@ -175,8 +175,8 @@ pub struct Extremes {
 pub fn extremes(history: &History, since: Duration) -> Extremes {
     let mut extremes = Extremes { min_ready: usize::MAX, max_active: 0 };
     let mut update = |world: &World| {
-        extremes.min_ready = extremes.min_ready.min(world.ready_pods());
-        extremes.max_active = extremes.max_active.max(world.active_pods().count());
+        extremes.min_ready = extremes.min_ready.min(world.counts().ready);
+        extremes.max_active = extremes.max_active.max(world.counts().active);
     };
     if history.changes.first().is_none_or(|first| first.at > since) {
         update(&history.start);

@@ -18,7 +18,7 @@ use super::differences::Differences;
 use super::leaders::observe_controllers;
 use super::options::{Backend, FAST_TIMING_DIVISOR};
 use super::record::Record;
-use super::timeline::Timeline;
+use super::timeline::TimelineBuilder;
 use crate::faults::ledger::{Log, active_faults};
 
 /// A cluster has settled once it has run for this long without a fault and without a change.
@@ -121,7 +121,7 @@ pub async fn judge(cluster: &Cluster) -> anyhow::Result<Record> {
         logs: Vec::new(),
         journal: directories.into_iter().next(),
         history,
-        timelines,
+        timelines: timelines.into_iter().map(|(namespace, builder)| (namespace, builder.finish())).collect(),
         application: None,
         client: None,
     }
@@ -181,7 +181,7 @@ struct Reader {
     dips: DipFinder,
     differences: Differences,
     terms: Vec<LeaderTerm>,
-    timelines: BTreeMap<String, Timeline>,
+    timelines: BTreeMap<String, TimelineBuilder>,
     /// The namespaces that have had pods.
     with_pods: BTreeSet<String>,
     last_change: Option<Duration>,
@@ -236,7 +236,8 @@ impl Visitor for Reader {
             }
             _ => {}
         }
-        let timeline = self.timelines.entry(namespace.clone()).or_insert_with(|| Timeline::new(&self.start, namespace));
+        let timeline =
+            self.timelines.entry(namespace.clone()).or_insert_with(|| TimelineBuilder::new(&self.start, namespace));
         timeline.observe(&step, namespace);
         timeline.thin_out(change.at);
     }

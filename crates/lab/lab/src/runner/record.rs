@@ -17,7 +17,7 @@ use squall_referee::verdict::Verdict;
 use super::client::ClientRecord;
 use super::options::Backend;
 use super::program_logs::ProgramLog;
-use super::timeline::Timeline;
+use super::timeline::{Timeline, TimelineBuilder};
 use super::writes::Write;
 use crate::wire::Wire;
 
@@ -135,9 +135,9 @@ impl Record {
     #[must_use]
     pub fn timeline(&self, namespace: &str) -> Timeline {
         self.timelines.get(namespace).cloned().unwrap_or_else(|| {
-            let mut timeline = Timeline::new(&self.history.start, namespace);
+            let mut timeline = TimelineBuilder::new(&self.history.start, namespace);
             self.history.walk(|step| timeline.observe(&step, namespace));
-            timeline
+            timeline.finish()
         })
     }
 

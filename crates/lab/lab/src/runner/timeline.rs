@@ -6,7 +6,7 @@ use std::time::Duration;
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_api::names::image::NameParts;
 
-use squall_referee::history::{Subject, Transition, World};
+use squall_referee::history::{ChangeType, Subject, Transition, World};
 use squall_why::masking::Quoter;
 
 /// The number of time slots in a long timeline.
@@ -45,11 +45,41 @@ pub struct Timeline {
     pub marks: Vec<Mark>,
 }
 
-impl Timeline {
+/// Extends a timeline with each change.
+pub struct TimelineBuilder {
+    timeline: Timeline,
+    /// The number of pods that are not terminating, by version.
+    active: BTreeMap<String, usize>,
+    /// The current counts. Its time has no meaning.
+    now: Point,
+}
+
+/// What one object adds to the counts.
+#[derive(PartialEq, Eq)]
+enum Share<'a> {
+    Nothing,
+    ActivePod { version: &'a str, is_ready: bool },
+    Available(i32),
+}
+
+impl TimelineBuilder {
     /// Starts at a state.
     #[must_use]
     pub fn new(start: &World, namespace: &str) -> Self {
-        Self { points: vec![point(start, namespace, Duration::ZERO)], marks: Vec::new() }
+        let now = Point { at: Duration::ZERO, ready: BTreeMap::new(), active: 0, available: 0 };
+        let timeline = Timeline { points: Vec::new(), marks: Vec::new() };
+        let mut builder = Self { timeline, active: BTreeMap::new(), now };
+        let objects = start.objects();
+        let in_namespace = objects.iter().filter(|object| object.meta().namespace == namespace);
+        in_namespace.for_each(|object| builder.count(&Share::of(object), 1));
+        builder.timeline.points.push(builder.now.clone());
+        builder
+    }
+
+    /// Returns the timeline so far.
+    #[must_use]
+    pub fn finish(self) -> Timeline {
+        self.timeline
     }
 
     /// Follows the next change.
@@ -57,23 +87,50 @@ impl Timeline {
         let at = step.change.at;
         match &step.change.object {
             object if object.meta().namespace != namespace => {}
-            Subject::EndpointSlice(_) => {}
             Subject::Event(event) => {
                 let object = &event.involved_object;
                 let is_warning = event.r#type == "Warning";
                 let message = if is_warning && object.kind == "Pod" {
-                    let pod = step.world.pods().find(|pod| pod.metadata.uid == object.uid);
+                    let pod = step.world.pod(&object.uid);
                     pod.map(Quoter::of).unwrap_or_default().quote_event(&event.reason, &event.message)
                 } else {
                     event.message.clone()
                 };
                 let text = format!("{}/{} {}: {message}", object.kind, object.name, event.reason);
-                self.marks.push(Mark { at, is_warning, text });
+                self.timeline.marks.push(Mark { at, is_warning, text });
             }
-            _ => {
-                let next = point(step.world, namespace, at);
-                if self.points.last().is_none_or(|last| Point { at, ..last.clone() } != next) {
-                    self.points.push(next);
+            object => {
+                let before = step.previous.as_ref().map_or(Share::Nothing, Share::of);
+                let after =
+                    if step.change.change_type == ChangeType::Stored { Share::of(object) } else { Share::Nothing };
+                if before != after {
+                    self.count(&before, -1);
+                    self.count(&after, 1);
+                    self.now.at = self.timeline.points.last().map_or(at, |last| last.at);
+                    if self.timeline.points.last() != Some(&self.now) {
+                        self.timeline.points.push(Point { at, ..self.now.clone() });
+                    }
+                }
+            }
+        }
+    }
+
+    /// Adds a share to the counts if `sign` is 1, and subtracts it if `sign` is -1.
+    fn count(&mut self, share: &Share<'_>, sign: i8) {
+        match *share {
+            Share::Nothing => {}
+            Share::Available(count) => {
+                self.now.available = self.now.available.saturating_add(count.saturating_mul(sign.into()))
+            }
+            Share::ActivePod { version, is_ready } => {
+                let [active, ready] =
+                    [&mut self.active, &mut self.now.ready].map(|map| map.entry(version.to_owned()).or_default());
+                self.now.active = self.now.active.saturating_add_signed(sign.into());
+                *active = active.saturating_add_signed(sign.into());
+                *ready = ready.saturating_add_signed(if is_ready { sign.into() } else { 0 });
+                if *active == 0 {
+                    self.active.remove(version);
+                    self.now.ready.remove(version);
                 }
             }
         }
@@ -83,33 +140,32 @@ impl Timeline {
     /// narrower than a pixel.
     pub fn thin_out(&mut self, now: Duration) {
         let slot = |at: Duration| at.as_nanos() * SLOTS as u128 / now.as_nanos().max(1);
-        if self.points.len() > 2 * SLOTS {
-            let later = self.points.split_off(1);
-            self.points.extend(later.chunk_by(|a, b| slot(a.at) == slot(b.at)).filter_map(<[_]>::last).cloned());
+        let Timeline { points, marks } = &mut self.timeline;
+        if points.len() > 2 * SLOTS {
+            let later = points.split_off(1);
+            points.extend(later.chunk_by(|a, b| slot(a.at) == slot(b.at)).filter_map(<[_]>::last).cloned());
         }
-        if self.marks.len() > 2 * SLOTS {
-            self.marks.dedup_by_key(|mark| slot(mark.at));
+        if marks.len() > 2 * SLOTS {
+            marks.dedup_by_key(|mark| slot(mark.at));
         }
     }
 }
 
-fn point(world: &World, namespace: &str, at: Duration) -> Point {
-    let mut point = Point { at, ready: BTreeMap::new(), active: 0, available: 0 };
-    for pod in world.pods().filter(|pod| pod.metadata.namespace == namespace && is_pod_active(pod)) {
-        let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
-        let version = NameParts::split(image).version().to_owned();
-        point.active += 1;
-        *point.ready.entry(version).or_default() += usize::from(is_pod_ready(pod));
+impl<'a> Share<'a> {
+    fn of(object: &'a Subject) -> Self {
+        let available = match object {
+            Subject::Pod(pod) if is_pod_active(pod) => {
+                let image = pod.spec.containers.first().map_or("", |container| container.image.as_str());
+                return Self::ActivePod { version: NameParts::split(image).version(), is_ready: is_pod_ready(pod) };
+            }
+            Subject::Deployment(workload) => workload.status.available_replicas,
+            Subject::ReplicationController(workload) => workload.status.available_replicas,
+            Subject::StatefulSet(workload) => workload.status.available_replicas,
+            Subject::DaemonSet(workload) => workload.status.number_available,
+            _ => 0,
+        };
+        if available == 0 { Self::Nothing } else { Self::Available(available) }
     }
-    let deployments = world.deployments().map(|object| (&object.metadata, object.status.available_replicas));
-    let replication_controllers =
-        world.controllers().map(|object| (&object.metadata, object.status.available_replicas));
-    let stateful_sets = world.stateful_sets().map(|object| (&object.metadata, object.status.available_replicas));
-    let daemon_sets = world.daemon_sets().map(|object| (&object.metadata, object.status.number_available));
-    let all = deployments.chain(replication_controllers).chain(stateful_sets).chain(daemon_sets);
-    let in_namespace = all.filter(|(meta, _)| meta.namespace == namespace);
-    point.available = in_namespace.map(|(_, available)| available).sum();
-    point
 }
 
 /// Returns the point that is in effect at `time`.
@@ -118,4 +174,48 @@ pub fn at(points: &[Point], time: Duration) -> &Point {
     let later = points.partition_point(|point| point.at <= time);
     // The first point is at time zero, so at least one point is at or before `time`.
     &points[later.saturating_sub(1)]
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use squall_api::apps::v1::Deployment;
+    use squall_api::core::v1::Pod;
+    use squall_referee::history::{Change, History};
+
+    use super::*;
+
+    fn random_change(random: &mut fastrand::Rng) -> Change {
+        let number = random.u8(..8);
+        let object = json!({
+            "metadata": {"uid": number.to_string(), "namespace": if number % 4 == 0 { "other" } else { "own" }},
+            "spec": {"containers": [{"image": random.choice(["app:v1", "app:v2"])}]},
+            "status": {
+                "phase": random.choice(["Running", "Running", "Failed"]),
+                "conditions": [{"type": "Ready", "status": random.choice(["True", "False"])}],
+                "availableReplicas": random.u8(..3),
+            },
+        });
+        let object = match number {
+            0..5 => Subject::Pod(serde_json::from_value::<Pod>(object).unwrap().into()),
+            _ => Subject::Deployment(serde_json::from_value::<Deployment>(object).unwrap().into()),
+        };
+        let change_type = if random.u8(..4) == 0 { ChangeType::Removed } else { ChangeType::Stored };
+        Change { revision: 1, object, change_type, at: Duration::ZERO }
+    }
+
+    #[test]
+    fn points_agree_with_counting_each_state() {
+        let mut random = fastrand::Rng::with_seed(1);
+        let history =
+            History { changes: (0..1_000).map(|_| random_change(&mut random)).collect(), ..History::default() };
+        let mut builder = TimelineBuilder::new(&history.start, "own");
+        let mut counted = builder.timeline.points.clone();
+        history.walk(|step| {
+            builder.observe(&step, "own");
+            counted.extend(TimelineBuilder::new(step.world, "own").finish().points);
+        });
+        counted.dedup();
+        assert_eq!(builder.finish().points, counted);
+    }
 }

@@ -4,6 +4,7 @@
 //! [`World`] is the state at one revision.
 
 mod argo_rollout;
+mod index;
 mod world;
 
 use std::collections::BTreeMap;
@@ -20,8 +21,9 @@ use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 
 pub use argo_rollout::ArgoRollout;
+pub(crate) use index::claims_of;
 pub use squall_api::author::Author;
-pub use world::{Root, World};
+pub use world::{PodCounts, Root, World};
 
 /// Generates [`Subject`] from the recorded kinds.
 macro_rules! subjects {

@@ -1,6 +1,6 @@
 //! The state of the store at one revision.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use squall_api::apps::v1::{DaemonSet, Deployment, ReplicaSet, StatefulSet};
@@ -8,14 +8,16 @@ use squall_api::batch::v1::{CronJob, Job};
 use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::{Event, Namespace, Node, PersistentVolumeClaim, Pod, ReplicationController, Service};
 use squall_api::discovery::v1::{Endpoint, EndpointSlice};
-use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_api::kinds::{Meta, is_pod_active, is_pod_ready};
+use squall_api::labels::Labels;
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
+use super::index::{Index, Term, claims_of};
 use super::{ArgoRollout, Change, ChangeType, Subject};
 
 /// The EndpointSlice label that holds the name of the Service.
-const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
+pub(super) const SERVICE_NAME_LABEL: &str = "kubernetes.io/service-name";
 
 /// The workload that an object belongs to, such as the Deployment of a pod. An object without a controller is its own
 /// root.
@@ -27,6 +29,15 @@ pub struct Root<'a> {
     pub name: &'a str,
 }
 
+/// Numbers of pods.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct PodCounts {
+    /// The pods that are neither terminated nor terminating.
+    pub active: usize,
+    /// The active pods that are ready.
+    pub ready: usize,
+}
+
 /// Generates [`World`] from the recorded kinds and the field name for each kind.
 macro_rules! world {
     ($($field:ident: $kind:ident),* $(,)?) => {
@@ -34,8 +45,10 @@ macro_rules! world {
         #[derive(Debug, Clone, Default)]
         pub struct World {
             $($field: BTreeMap<String, Arc<$kind>>,)*
-            /// The UIDs of the pods and ReplicaSets that have a controller, by the UID of that controller.
-            controlled: BTreeMap<String, BTreeSet<String>>,
+            index: Index,
+            counts: PodCounts,
+            /// The counts of the controllers that have active pods, by UID.
+            counts_by_controller: BTreeMap<String, PodCounts>,
         }
 
         impl World {
@@ -92,22 +105,58 @@ impl World {
 
     fn update(&mut self, object: &Subject, change_type: ChangeType) -> Option<Subject> {
         let previous = self.put(object, change_type);
-        let before = previous.as_ref().and_then(indexed_controller);
-        let after = indexed_controller(object).filter(|_| change_type == ChangeType::Stored);
-        if before != after {
-            let uid = &object.meta().uid;
-            if let Some(controller) = before
-                && let Some(controlled) = self.controlled.get_mut(controller)
-                && controlled.remove(uid)
-                && controlled.is_empty()
-            {
-                self.controlled.remove(controller);
-            }
-            if let Some(controller) = after {
-                self.controlled.entry(controller.to_owned()).or_default().insert(uid.clone());
-            }
-        }
+        let stored = Some(object).filter(|_| change_type == ChangeType::Stored);
+        self.index.update(&object.meta().uid, previous.as_ref(), stored);
+        self.count(stored, usize::saturating_add);
+        self.count(previous.as_ref(), usize::saturating_sub);
         previous
+    }
+
+    /// Adds an active pod to the counts, or subtracts it.
+    fn count(&mut self, object: Option<&Subject>, operation: fn(usize, usize) -> usize) {
+        let Some(Subject::Pod(pod)) = object else { return };
+        if !is_pod_active(pod) {
+            return;
+        }
+        let change = |PodCounts { active, ready }| PodCounts {
+            active: operation(active, 1),
+            ready: operation(ready, is_pod_ready(pod).into()),
+        };
+        self.counts = change(self.counts);
+        if let Some(owner) = meta::controller_of(&pod.metadata) {
+            match change(self.counts_of(&owner.uid)) {
+                PodCounts { active: 0, .. } => self.counts_by_controller.remove(&owner.uid),
+                counts => self.counts_by_controller.insert(owner.uid.clone(), counts),
+            };
+        }
+    }
+
+    /// Returns the objects that may have a term, sorted by UID.
+    fn find<'a, K>(
+        &'a self,
+        objects: &'a BTreeMap<String, Arc<K>>,
+        term: Term<'_>,
+    ) -> impl Iterator<Item = &'a K> + use<'a, K> {
+        self.index.get(term).iter().filter_map(|uid| objects.get(uid)).map(Arc::as_ref)
+    }
+
+    fn named<'a, K: Meta>(
+        &'a self,
+        objects: &'a BTreeMap<String, Arc<K>>,
+        namespace: &str,
+        name: &str,
+    ) -> Option<&'a K> {
+        let mut candidates = self.find(objects, Term::Name { namespace, name });
+        candidates.find(|object| object.meta().namespace == namespace && object.meta().name == name)
+    }
+
+    fn controlled<'a, K: Meta>(
+        &'a self,
+        objects: &'a BTreeMap<String, Arc<K>>,
+        uid: &'a str,
+    ) -> impl Iterator<Item = &'a K> {
+        let is_controlled = move |object: &&K| meta::controller_of(object.meta()).is_some_and(|owner| owner.uid == uid);
+        self.find(objects, Term::Controller(uid)).filter(is_controlled)
     }
 
     /// Returns the workload that an object belongs to.
@@ -127,7 +176,7 @@ impl World {
     /// Returns the namespace with this name.
     #[must_use]
     pub fn namespace(&self, name: &str) -> Option<&Namespace> {
-        self.namespaces.values().map(Arc::as_ref).find(|namespace| namespace.metadata.name == name)
+        self.named(&self.namespaces, "", name)
     }
 
     /// Returns the Deployment with this UID.
@@ -199,6 +248,18 @@ impl World {
         self.claims.values().map(Arc::as_ref)
     }
 
+    /// Returns the PersistentVolumeClaim with this namespace and name.
+    #[must_use]
+    pub fn claim(&self, namespace: &str, name: &str) -> Option<&PersistentVolumeClaim> {
+        self.named(&self.claims, namespace, name)
+    }
+
+    /// Returns the pods that use a PersistentVolumeClaim.
+    pub fn pods_with_claim<'a>(&'a self, namespace: &'a str, name: &'a str) -> impl Iterator<Item = &'a Pod> {
+        let uses = move |pod: &&Pod| pod.metadata.namespace == namespace && claims_of(pod).any(|claim| claim == name);
+        self.find(&self.pods, Term::Claim { namespace, name }).filter(uses)
+    }
+
     /// Returns all nodes.
     pub fn nodes(&self) -> impl Iterator<Item = &Node> {
         self.nodes.values().map(Arc::as_ref)
@@ -207,8 +268,7 @@ impl World {
     /// Returns whether `namespace` is being deleted.
     #[must_use]
     pub fn is_namespace_terminating(&self, namespace: &str) -> bool {
-        let mut namespaces = self.namespaces.values();
-        namespaces.any(|one| one.metadata.name == namespace && one.metadata.deletion_timestamp.is_some())
+        self.namespace(namespace).is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_some())
     }
 
     /// Returns all Services.
@@ -219,13 +279,13 @@ impl World {
     /// Returns the Service with this namespace and name.
     #[must_use]
     pub fn service(&self, namespace: &str, name: &str) -> Option<&Service> {
-        let mut services = self.services.values().map(Arc::as_ref);
-        services.find(|service| service.metadata.namespace == namespace && service.metadata.name == name)
+        self.named(&self.services, namespace, name)
     }
 
     /// Returns the EndpointSlices of a Service.
     pub fn slices_of<'a>(&'a self, namespace: &'a str, service: &'a str) -> impl Iterator<Item = &'a EndpointSlice> {
-        self.slices().filter(move |slice| is_slice_of(slice, namespace, service))
+        self.find(&self.slices, Term::Name { namespace, name: service })
+            .filter(move |slice| is_slice_of(slice, namespace, service))
     }
 
     /// Returns the endpoints in all EndpointSlices of a Service.
@@ -241,6 +301,11 @@ impl World {
     /// Returns all events.
     pub fn events(&self) -> impl Iterator<Item = &Event> {
         self.events.values().map(Arc::as_ref)
+    }
+
+    /// Returns the warning Events about the object with this UID.
+    pub fn warnings_about<'a>(&'a self, uid: &'a str) -> impl Iterator<Item = &'a Event> {
+        self.find(&self.events, Term::Warning(uid)).filter(move |event| event.involved_object.uid == uid)
     }
 
     /// Returns the Leases of all elections.
@@ -273,16 +338,12 @@ impl World {
 
     /// Returns the ReplicaSets that a Deployment or an Argo Rollout controls.
     pub fn sets_of<'a>(&'a self, deployment_uid: &'a str) -> impl Iterator<Item = &'a ReplicaSet> {
-        self.controlled_by(deployment_uid).filter_map(|uid| self.replica_set(uid))
+        self.controlled(&self.replica_sets, deployment_uid)
     }
 
     /// Returns the pods that an owner controls.
     pub fn pods_of<'a>(&'a self, owner_uid: &'a str) -> impl Iterator<Item = &'a Pod> {
-        self.controlled_by(owner_uid).filter_map(|uid| self.pods.get(uid)).map(Arc::as_ref)
-    }
-
-    fn controlled_by(&self, owner_uid: &str) -> impl Iterator<Item = &String> {
-        self.controlled.get(owner_uid).into_iter().flatten()
+        self.controlled(&self.pods, owner_uid)
     }
 
     /// Returns the pods of an owner that are neither terminated nor terminating.
@@ -295,22 +356,60 @@ impl World {
         self.pods().filter(|pod| is_pod_active(pod))
     }
 
-    /// Returns the number of ready pods that are not terminating.
+    /// Counts all pods.
     #[must_use]
-    pub fn ready_pods(&self) -> usize {
-        self.active_pods().filter(|pod| is_pod_ready(pod)).count()
+    pub const fn counts(&self) -> PodCounts {
+        self.counts
+    }
+
+    /// Counts the pods that an owner controls.
+    #[must_use]
+    pub fn counts_of(&self, owner_uid: &str) -> PodCounts {
+        self.counts_by_controller.get(owner_uid).copied().unwrap_or_default()
+    }
+
+    /// Returns whether a namespace has an active pod with all these labels, or a workload that asks for one. An empty
+    /// selector selects nothing.
+    #[must_use]
+    pub fn wants_pods(&self, namespace: &str, selector: &Labels) -> bool {
+        let terms = selector.iter().map(|(key, value)| Term::Label { namespace, key, value });
+        let Some(term) = terms.min_by_key(|term| self.index.get(*term).len()) else { return false };
+        let is_selected = |owner: &ObjectMeta, pod: &ObjectMeta| {
+            owner.namespace == namespace && selector.iter().all(|(key, value)| pod.labels.get(key) == Some(value))
+        };
+        let deployments =
+            self.find(&self.deployments, term).map(|it| (&it.metadata, it.spec.replicas, &it.spec.template));
+        let sets = self.find(&self.stateful_sets, term).map(|it| (&it.metadata, it.spec.replicas, &it.spec.template));
+        let controllers = self
+            .find(&self.controllers, term)
+            .filter_map(|it| Some((&it.metadata, it.spec.replicas, it.spec.template.as_ref()?)));
+        self.find(&self.pods, term).any(|pod| is_pod_active(pod) && is_selected(&pod.metadata, &pod.metadata))
+            || deployments
+                .chain(sets)
+                .chain(controllers)
+                .any(|(meta, replicas, template)| replicas != Some(0) && is_selected(meta, &template.metadata))
+    }
+
+    /// Returns whether a workload that can control pods, ReplicaSets or Jobs has this kind and UID. Returns `None` for a
+    /// kind that is not recorded.
+    #[must_use]
+    pub fn has_workload(&self, kind: &str, uid: &str) -> Option<bool> {
+        Some(match kind {
+            "ReplicaSet" => self.replica_sets.contains_key(uid),
+            "ReplicationController" => self.controllers.contains_key(uid),
+            "Deployment" => self.deployments.contains_key(uid),
+            "StatefulSet" => self.stateful_sets.contains_key(uid),
+            "DaemonSet" => self.daemon_sets.contains_key(uid),
+            "Job" => self.jobs.contains_key(uid),
+            "CronJob" => self.cron_jobs.contains_key(uid),
+            _ => return None,
+        })
     }
 }
 
 pub(super) fn is_slice_of(slice: &EndpointSlice, namespace: &str, service: &str) -> bool {
     slice.metadata.namespace == namespace
         && slice.metadata.labels.get(SERVICE_NAME_LABEL).is_some_and(|name| name == service)
-}
-
-/// Returns the UID of the controller of a pod or ReplicaSet.
-fn indexed_controller(object: &Subject) -> Option<&str> {
-    let is_indexed = matches!(object, Subject::Pod(_) | Subject::ReplicaSet(_));
-    meta::controller_of(object.meta()).filter(|_| is_indexed).map(|owner| owner.uid.as_str())
 }
 
 fn put<T>(objects: &mut BTreeMap<String, Arc<T>>, uid: &str, new: &Arc<T>, change_type: ChangeType) -> Option<Arc<T>> {

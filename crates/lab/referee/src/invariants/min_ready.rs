@@ -138,7 +138,7 @@ impl Tracker {
             }
         }
         let min_ready = step.second * u32::try_from(set.spec.min_ready_seconds).ok().filter(|seconds| *seconds > 0)?;
-        let counted = set.status.available_replicas;
+        let counted = Some(set.status.available_replicas).filter(|counted| *counted > before)?;
         let long_ready = step
             .world
             .pods_of(&set.metadata.uid)
@@ -148,7 +148,7 @@ impl Tracker {
             .map(|(uid, _)| uid)
             .collect::<BTreeSet<_>>()
             .len();
-        (counted > before && counted > i32::try_from(long_ready).unwrap_or(i32::MAX)).then(|| Violation {
+        (counted > i32::try_from(long_ready).unwrap_or(i32::MAX)).then(|| Violation {
             set: set.metadata.name.clone(),
             counted,
             long_ready,

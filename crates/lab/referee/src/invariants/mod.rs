@@ -4,7 +4,7 @@
 //! the controller may have observed. That state cannot be older than the controller's last write or status report,
 //! because those show what it had already seen. A user's write violates no invariant.
 //!
-//! - `views` computes these states for the controllers that manage pods.
+//! - `views` computes these states for the controllers that manage pods, and `pod_states` stores them.
 //! - [`limits`], [`stateful_set_limits`], `placement` and `tally` read the limits and counts of objects.
 
 mod availability;
@@ -18,6 +18,7 @@ pub mod min_ready;
 mod order;
 pub mod owners;
 mod placement;
+mod pod_states;
 mod replicas;
 mod revisions;
 mod runs;

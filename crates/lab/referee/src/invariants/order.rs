@@ -1,6 +1,7 @@
 //! A StatefulSet with `OrderedReady` creates its pods one at a time in ascending order, and deletes them in descending
 //! order.
 
+use std::collections::BTreeSet;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
@@ -99,10 +100,10 @@ fn check_deletion(
 }
 
 /// Returns the name of the first pod among these ordinals that is missing or not ready.
-fn first_unready(set: &StatefulSet, mut ordinals: Range<i64>, pods: &Pods) -> Option<String> {
+fn first_unready(set: &StatefulSet, ordinals: Range<i64>, pods: &Pods) -> Option<String> {
     let name = |ordinal: i64| format!("{}-{ordinal}", set.metadata.name);
-    let is_ready = |name: &str| pods.values().any(|pod| pod.name == name && pod.is_serving());
-    ordinals.find(|ordinal| !is_ready(&name(*ordinal))).map(name)
+    let serving: BTreeSet<&String> = pods.values().filter(|pod| pod.is_serving()).map(|pod| &pod.name).collect();
+    ordinals.map(name).find(|name| !serving.contains(name))
 }
 
 #[cfg(test)]

@@ -51,17 +51,8 @@ pub fn orphans(world: &World) -> Vec<Violation> {
 
 fn orphan(world: &World, kind: &'static str, meta: &ObjectMeta) -> Option<Violation> {
     let owner = meta::controller_of(meta)?;
-    let owner_exists = match owner.kind.as_str() {
-        "ReplicaSet" => world.replica_set(&owner.uid).is_some(),
-        "ReplicationController" => world.controllers().any(|controller| controller.metadata.uid == owner.uid),
-        "Deployment" => world.deployment(&owner.uid).is_some(),
-        "StatefulSet" => world.stateful_set(&owner.uid).is_some(),
-        "DaemonSet" => world.daemon_sets().any(|set| set.metadata.uid == owner.uid),
-        "Job" => world.job(&owner.uid).is_some(),
-        "CronJob" => world.cron_jobs().any(|cron_job| cron_job.metadata.uid == owner.uid),
-        // Other kinds are not recorded, so assume that the owner exists.
-        _ => true,
-    };
+    // Assume that an owner exists if its kind is not recorded.
+    let owner_exists = world.has_workload(&owner.kind, &owner.uid).unwrap_or(true);
     let is_orphan = !owner_exists && meta.deletion_timestamp.is_none();
     is_orphan.then(|| Violation {
         kind,

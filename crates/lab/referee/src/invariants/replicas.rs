@@ -55,7 +55,7 @@ pub fn checker(start: &World) -> impl Checker<Violation> + use<> {
         Subject::Pod(pod) if step.previous.is_none() && !step.is_removal() => {
             let owner = meta::controller_of(&pod.metadata)?;
             let desired = *sizes.get(&owner.uid)?.values().max()?;
-            let active = i32::try_from(step.world.active_pods_of(&owner.uid).count()).unwrap_or(i32::MAX);
+            let active = i32::try_from(step.world.counts_of(&owner.uid).active).unwrap_or(i32::MAX);
             (active > desired).then(|| Violation {
                 pod: pod.metadata.name.clone(),
                 set: owner.name.clone(),

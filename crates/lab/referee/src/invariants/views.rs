@@ -15,16 +15,15 @@ use squall_api::kinds::{is_pod_ready, is_pod_terminal, pod_condition};
 use squall_api::meta;
 use squall_api::metav1::v1::ObjectMeta;
 
+use super::pod_states::PodStates;
 use super::{Checker, Write, placement};
 use crate::history::{ChangeType, Subject, World};
 
 /// The pod label that holds the revision of the pod's template.
 const TEMPLATE_REVISION_LABEL: &str = "controller-revision-hash";
-/// Beyond this many states, only the latest occurrence of a state is kept.
-const MAX_REPEATED_STATES: usize = 256;
 
 /// The properties of a pod that the invariants use.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct PodState {
     pub name: String,
     /// The pod's node or, before it is bound, the node that its affinity selects.
@@ -78,7 +77,7 @@ pub struct PodWrite<'a, K> {
     pub owners: Vec<&'a K>,
     /// The views of the pods that the controller may have had. They include the controller's earlier writes, but not
     /// this write.
-    pub views: Vec<Pods>,
+    views: &'a PodStates,
     /// The state after the write.
     pub world: &'a World,
 }
@@ -89,9 +88,13 @@ impl<K> PodWrite<'_, K> {
     pub fn violation_in_all_views<V>(&self, check: impl Fn(&K, &Pods) -> Option<V>) -> Option<V> {
         let mut found = None;
         for owner in &self.owners {
-            for view in &self.views {
-                found = Some(check(owner, view)?);
-            }
+            self.views.try_each_view(|view| {
+                // A controller deletes only pods that it has observed.
+                if self.action == PodAction::Created || view.contains_key(self.uid) {
+                    found = Some(check(owner, view)?);
+                }
+                Some(())
+            })?;
         }
         found
     }
@@ -174,10 +177,10 @@ pub fn check_pod_writes<K: Owner, V>(
         let uid = pod.metadata.uid.as_str();
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
         // The pod may have belonged to another owner before. If so, remove it from that owner's pods.
-        for (_, other) in
-            trackers.iter_mut().filter(|(known, other)| *known != owner && other.current_pods.contains_key(uid))
+        if let Some(former) = step.previous.and_then(|previous| meta::controller_of(previous.meta()))
+            && let Some(other) = trackers.get_mut(&former.uid).filter(|_| former.uid != owner)
         {
-            other.record_pod(revision, uid, None);
+            other.pods.record_pod(revision, uid, None);
         }
         let tracker = trackers.get_mut(owner)?;
         let (author, mut violation) = (step.author, None);
@@ -188,17 +191,12 @@ pub fn check_pod_writes<K: Owner, V>(
                 uid,
                 pod: PodState::of(pod),
                 owners: tracker.versions.values().collect(),
-                // A controller deletes only pods that it has observed.
-                views: tracker
-                    .views()
-                    .into_iter()
-                    .filter(|pods| action == PodAction::Created || pods.contains_key(uid))
-                    .collect(),
+                views: &tracker.pods,
                 world: step.world,
             });
-            tracker.plan_writes.push((action, uid.to_owned(), PodState::of(pod)));
+            tracker.pods.record_write(action, uid, PodState::of(pod));
         }
-        tracker.record_pod(
+        tracker.pods.record_pod(
             revision,
             uid,
             Some(PodState::of(pod)).filter(|_| step.change.change_type == ChangeType::Stored),
@@ -219,21 +217,16 @@ fn action(step: &Write<'_>, pod: &Pod) -> Option<PodAction> {
 struct ViewTracker<K> {
     /// The versions of the owner that the controller may act on, by generation.
     versions: BTreeMap<i64, K>,
-    current_pods: Pods,
-    /// The states that the controller may have observed, each with the revision at which it started.
-    states: Vec<(u64, Pods)>,
+    pods: PodStates,
     /// The election and cache revisions that identify the writes of the latest plan.
     plan: Option<(Option<Election>, Shown)>,
     /// The revision of the last write of the latest plan.
     last_write: u64,
-    /// The writes of the latest plan so far, as `(action, pod UID, pod state)`.
-    plan_writes: Vec<(PodAction, String, PodState)>,
 }
 
 impl<K: Owner> ViewTracker<K> {
-    fn starting_with(current_pods: Pods) -> Self {
-        let states = vec![(0, current_pods.clone())];
-        Self { versions: BTreeMap::new(), current_pods, states, plan: None, last_write: 0, plan_writes: Vec::new() }
+    fn starting_with(pods: Pods) -> Self {
+        Self { versions: BTreeMap::new(), pods: PodStates::starting_with(pods), plan: None, last_write: 0 }
     }
 
     fn record_owner(&mut self, owner: &K) {
@@ -259,48 +252,10 @@ impl<K: Owner> ViewTracker<K> {
         let plan = author.and_then(|author| Some((author.elected.clone(), author.shown?)));
         if plan.is_none() || plan != self.plan {
             let known = plan.as_ref().map_or(0, |(_, shown)| shown.pods).max(self.last_write);
-            let seen = self.states.partition_point(|(since, _)| *since <= known);
-            self.states.drain(..seen.saturating_sub(1));
-            self.plan_writes.clear();
+            self.pods.start_plan(known);
             self.plan = plan;
         }
         self.last_write = revision;
-    }
-
-    fn record_pod(&mut self, revision: u64, uid: &str, pod: Option<PodState>) {
-        if self.current_pods.get(uid) == pod.as_ref() {
-            return;
-        }
-        match pod {
-            Some(pod) => drop(self.current_pods.insert(uid.to_owned(), pod)),
-            None => drop(self.current_pods.remove(uid)),
-        }
-        // Pods may turn ready and unready for days without a write of their controller.
-        if self.states.len() > MAX_REPEATED_STATES {
-            self.states.retain(|(_, pods)| *pods != self.current_pods);
-        }
-        self.states.push((revision, self.current_pods.clone()));
-    }
-
-    /// Returns each state that the controller may have observed, with the writes of the current plan applied.
-    fn views(&self) -> Vec<Pods> {
-        let with_plan_writes = |(_, pods): &(u64, Pods)| {
-            let mut pods = pods.clone();
-            for (action, uid, pod) in &self.plan_writes {
-                match action {
-                    PodAction::Created => {
-                        pods.entry(uid.clone()).or_insert_with(|| pod.clone());
-                    }
-                    PodAction::Deleted => {
-                        if let Some(pod) = pods.get_mut(uid) {
-                            pod.is_terminating = true;
-                        }
-                    }
-                }
-            }
-            pods
-        };
-        self.states.iter().map(with_plan_writes).collect()
     }
 }
 
@@ -325,8 +280,12 @@ mod tests {
         history.authors = authors.iter().map(|(revision, shown)| (*revision, leader("managers", *shown))).collect();
         let describe = |start: &World| {
             check_pod_writes::<StatefulSet, _>(start, |write| {
-                let ready = write.views.iter().map(|pods| pods.values().filter(|pod| pod.is_serving()).count());
-                Some(serde_json::json!(Vec::from_iter(ready)))
+                let mut ready = Vec::new();
+                write.views.try_each_view(|pods| {
+                    ready.push(pods.values().filter(|pod| pod.is_serving()).count());
+                    Some(())
+                });
+                Some(serde_json::json!(ready))
             })
         };
         serde_json::from_str(&findings(describe, &history).pop().unwrap().1).unwrap()

@@ -8,11 +8,11 @@ use std::fmt::{self, Display};
 
 use serde::Serialize;
 use squall_api::attachment::attaches;
-use squall_api::core::v1::{PersistentVolumeClaim, Pod, Volume};
+use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_terminal;
 
 use super::{Checker, Rule, Scope, Write};
-use crate::history::{Subject, World};
+use crate::history::{Subject, World, claims_of};
 
 /// The access modes that allow a volume on several nodes.
 const SHARED_MODES: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
@@ -56,7 +56,7 @@ pub fn checker(_: &World) -> impl Checker<Violation> + use<> {
         if step.is_removal() || held_before || !holds_volumes(pod) {
             return Vec::new();
         }
-        claims(pod).filter_map(|claim| find_conflict(step.world, pod, &claim)).collect()
+        claims_of(pod).filter_map(|claim| find_conflict(step.world, pod, &claim)).collect()
     }
 }
 
@@ -67,23 +67,10 @@ fn holds_volumes(pod: &Pod) -> bool {
     has_started && !is_pod_terminal(pod)
 }
 
-/// Returns the names of the claims that a pod uses.
-fn claims(pod: &Pod) -> impl Iterator<Item = String> {
-    let name =
-        move |volume: &Volume| match (&volume.volume_source.persistent_volume_claim, &volume.volume_source.ephemeral) {
-            (Some(source), _) => Some(source.claim_name.clone()),
-            (None, Some(_)) => Some(format!("{}-{}", pod.metadata.name, volume.name)),
-            (None, None) => None,
-        };
-    pod.spec.volumes.iter().filter_map(name)
-}
-
 /// Returns the violation if another pod holds the claim `name` in conflict with `pod`.
 fn find_conflict(world: &World, pod: &Pod, name: &str) -> Option<Violation> {
     let namespace = &pod.metadata.namespace;
-    let is_claim =
-        |claim: &&PersistentVolumeClaim| claim.metadata.name == name && claim.metadata.namespace == *namespace;
-    let claim = world.claims().find(is_claim)?;
+    let claim = world.claim(namespace, name)?;
     let modes = &claim.status.access_modes;
     if modes.is_empty() || modes.iter().any(|mode| SHARED_MODES.contains(&mode.as_str())) {
         return None;
@@ -96,11 +83,10 @@ fn find_conflict(world: &World, pod: &Pod, name: &str) -> Option<Violation> {
         return None;
     }
     let conflicts = |other: &&Pod| {
-        let is_other = other.metadata.uid != pod.metadata.uid && other.metadata.namespace == *namespace;
         let is_apart = is_single_pod || other.spec.node_name != pod.spec.node_name;
-        is_other && is_apart && holds_volumes(other) && claims(other).any(|claim| claim == name)
+        other.metadata.uid != pod.metadata.uid && is_apart && holds_volumes(other)
     };
-    let other = world.pods().find(conflicts)?;
+    let other = world.pods_with_claim(namespace, name).find(conflicts)?;
     Some(Violation {
         pod: pod.metadata.name.clone(),
         node: pod.spec.node_name.clone(),

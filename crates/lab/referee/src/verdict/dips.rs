@@ -9,7 +9,6 @@ use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::Serialize;
-use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_collections::Order;
@@ -47,9 +46,6 @@ pub struct Dip {
 /// A dip and the nodes of the pods whose loss started it.
 type DipWithNodes = (Dip, BTreeSet<String>);
 
-/// The ready pods of a workload, mapped to their nodes.
-type ReadyPods = BTreeMap<String, String>;
-
 /// The state of one workload while the history is replayed.
 #[derive(Default)]
 struct DipTracker {
@@ -58,7 +54,6 @@ struct DipTracker {
     was_available: bool,
     /// The number of pods that should be available.
     required: i32,
-    ready: ReadyPods,
     dip: Option<DipWithNodes>,
 }
 
@@ -76,7 +71,7 @@ impl DipFinder {
     #[must_use]
     pub fn new(start: &World) -> Self {
         let mut finder = Self::default();
-        start.objects().iter().for_each(|object| finder.observe_workload(start, &object.meta().uid));
+        start.objects().iter().for_each(|object| finder.observe_workload(start, &object.meta().uid, None));
         finder
     }
 
@@ -87,27 +82,24 @@ impl DipFinder {
             match object {
                 // An operator may control a workload, which is then not its own root.
                 Subject::Deployment(_) | Subject::StatefulSet(_) => {
-                    self.observe_workload(step.world, &object.meta().uid);
+                    self.observe_workload(step.world, &object.meta().uid, None);
                 }
                 Subject::ReplicaSet(_) | Subject::Pod(_) => {
-                    self.observe_workload(step.world, step.world.root_of(object.meta()).uid);
+                    self.observe_workload(step.world, step.world.root_of(object.meta()).uid, step.previous.as_ref());
                 }
                 _ => {}
             }
         }
     }
 
-    fn observe_workload(&mut self, world: &World, uid: &str) {
+    /// `previous` is the pod or ReplicaSet that has changed, in its previous state.
+    fn observe_workload(&mut self, world: &World, uid: &str, previous: Option<&Subject>) {
         match availability(world, uid) {
             Some((meta, ready, required)) => {
                 let name = format!("{}/{}", meta.namespace, meta.name);
-                self.trackers.entry(uid.to_owned()).or_default().observe(
-                    name,
-                    ready,
-                    required,
-                    self.end,
-                    &mut self.found,
-                );
+                let tracker = self.trackers.entry(uid.to_owned()).or_default();
+                let lost = || previous.map(|previous| nodes_of_ready_pods(world, previous)).unwrap_or_default();
+                self.found.extend(tracker.observe(name, ready, required, self.end, lost));
             }
             // The dip of a deleted workload ends with the workload.
             None => {
@@ -135,68 +127,69 @@ impl DipFinder {
     }
 }
 
-/// Returns a workload's metadata, its ready pods, and how many it requires.
-fn availability<'a>(world: &'a World, uid: &'a str) -> Option<(&'a ObjectMeta, ReadyPods, i32)> {
+/// Returns a workload's metadata, the number of its ready pods, and how many it requires.
+fn availability<'a>(world: &'a World, uid: &'a str) -> Option<(&'a ObjectMeta, usize, i32)> {
     if let Some(deployment) = world.deployment(uid) {
-        let pods = world.sets_of(uid).flat_map(|set| world.active_pods_of(&set.metadata.uid));
-        return Some((&deployment.metadata, ready(pods), Limits::of(deployment).min_available));
+        let ready = world.sets_of(uid).map(|set| world.counts_of(&set.metadata.uid).ready).sum();
+        return Some((&deployment.metadata, ready, Limits::of(deployment).min_available));
     }
     let set = world.stateful_set(uid)?;
-    Some((&set.metadata, ready(world.active_pods_of(uid)), StatefulSetLimits::of(set).min_available()))
+    Some((&set.metadata, world.counts_of(uid).ready, StatefulSetLimits::of(set).min_available()))
 }
 
 impl DipTracker {
+    /// Returns the dip that has ended, if any. A dip starts only if the latest change has taken ready pods from the
+    /// workload, and `lost` returns their nodes.
     fn observe(
         &mut self,
         workload: String,
-        ready: ReadyPods,
+        ready: usize,
         required: i32,
         at: Duration,
-        found: &mut Vec<DipWithNodes>,
-    ) {
-        let count = i32::try_from(ready.len()).unwrap_or(i32::MAX);
+        lost: impl FnOnce() -> BTreeSet<String>,
+    ) -> Option<DipWithNodes> {
+        let count = i32::try_from(ready).unwrap_or(i32::MAX);
         self.was_available = count >= required || self.was_available && required <= self.required;
         self.required = required;
-        let before = std::mem::replace(&mut self.ready, ready);
         match &mut self.dip {
             // A dip keeps the requirement that applied when it started.
             Some((dip, _)) => {
                 dip.to = at;
                 dip.fewest = dip.fewest.min(count);
                 if count >= dip.required.min(required) {
-                    found.extend(self.dip.take());
+                    return self.dip.take();
                 }
             }
             None if count < required && self.was_available => {
-                let lost = before.into_iter().filter(|(pod, _)| !self.ready.contains_key(pod));
                 let dip = Dip { workload, from: at, to: at, fewest: count, required, attributed_to: String::new() };
-                self.dip = Some((dip, lost.map(|(_, node)| node).collect()));
+                self.dip = Some((dip, lost()));
             }
             None => {}
         }
+        None
     }
 }
 
-fn ready<'a>(pods: impl Iterator<Item = &'a Pod>) -> ReadyPods {
-    let ready = pods.filter(|pod| is_pod_ready(pod));
-    ready.map(|pod| (pod.metadata.name.clone(), pod.spec.node_name.clone())).collect()
+/// Returns the node of a pod, or the nodes of a ReplicaSet's ready pods.
+fn nodes_of_ready_pods(world: &World, object: &Subject) -> BTreeSet<String> {
+    if let Subject::Pod(pod) = object {
+        return BTreeSet::from([pod.spec.node_name.clone()]);
+    }
+    let ready = world.active_pods_of(&object.meta().uid).filter(|pod| is_pod_ready(pod));
+    ready.map(|pod| pod.spec.node_name.clone()).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Returns `count` ready pods, each on its own node.
-    fn pods(count: i32) -> ReadyPods {
-        (0..count).map(|number| (format!("pod-{number}"), format!("node-{number}"))).collect()
-    }
-
     #[test]
     fn dip_starts_after_availability_and_ends_on_recovery() {
         let mut tracker = DipTracker::default();
         let mut found = Vec::new();
         for (second, ready) in [(0, 0), (1, 2), (2, 3), (3, 2), (4, 1), (5, 3), (6, 3)] {
-            tracker.observe("a/b".to_owned(), pods(ready), 3, Duration::from_secs(second), &mut found);
+            let lost = || BTreeSet::from([format!("node-{ready}")]);
+            found.extend(tracker.observe("a/b".to_owned(), ready, 3, Duration::from_secs(second), lost));
         }
         let (dip, nodes) = found.remove(0);
         assert_eq!((dip.from.as_secs(), dip.to.as_secs(), dip.fewest), (3, 5, 1));
@@ -211,7 +204,13 @@ mod tests {
         let observations =
             [(1, 3, 3), (2, 3, 6), (3, 4, 6), (4, 6, 6), (5, 5, 6), (6, 5, 9), (7, 6, 9), (8, 9, 9), (9, 2, 2)];
         for (second, ready, required) in observations {
-            tracker.observe("a/b".to_owned(), pods(ready), required, Duration::from_secs(second), &mut found);
+            found.extend(tracker.observe(
+                "a/b".to_owned(),
+                ready,
+                required,
+                Duration::from_secs(second),
+                BTreeSet::new,
+            ));
         }
         let found: Vec<_> = found.iter().map(|(dip, _)| (dip.from.as_secs(), dip.to.as_secs(), dip.required)).collect();
         assert_eq!(found, [(5, 7, 6)], "only the pod that was lost at the size of 6");

@@ -4,19 +4,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use squall_api::core::v1::Service;
-use squall_api::kinds::is_pod_active;
 
 use super::cause::{self, Span};
 use super::listings::ready_endpoints;
 use super::{Outcome, Reason, Unfinished};
 use crate::evidence::FaultRecord;
-use crate::history::{Subject, Transition, World};
+use crate::history::{ChangeType, Subject, Transition, World};
 
 /// Finds the Services that have lost all their ready pods, in a single pass over the changes.
 #[derive(Default)]
 pub struct ServiceLosses {
     /// The Services that have had a ready pod, by namespace and name.
     services: BTreeMap<(String, String), Tracker>,
+    /// The number of ready endpoints on each node, by the namespace and name of the Service.
+    ready: BTreeMap<(String, String), BTreeMap<String, usize>>,
 }
 
 #[derive(Default)]
@@ -34,27 +35,41 @@ impl ServiceLosses {
     #[must_use]
     pub fn new(start: &World) -> Self {
         let mut losses = Self::default();
-        start.objects().iter().for_each(|object| losses.observe_object(start, object, Duration::ZERO));
+        let objects = start.objects();
+        objects.iter().for_each(|object| losses.count(object, usize::saturating_add));
+        objects.iter().for_each(|object| losses.observe_object(start, object, Duration::ZERO));
         losses
     }
 
     /// Follows the next change.
     pub fn observe(&mut self, step: &Transition<'_>) {
+        step.previous.iter().for_each(|previous| self.count(previous, usize::saturating_sub));
+        if step.change.change_type == ChangeType::Stored {
+            self.count(&step.change.object, usize::saturating_add);
+        }
         self.observe_object(step.world, &step.change.object, step.change.at);
     }
 
+    /// Adds the ready endpoints of an EndpointSlice to the counts, or subtracts them.
+    fn count(&mut self, object: &Subject, operation: fn(usize, usize) -> usize) {
+        let (Subject::EndpointSlice(slice), Some(key)) = (object, service_key(object)) else { return };
+        let mut counts = self.ready.remove(&key).unwrap_or_default();
+        for node in ready_endpoints(std::iter::once(slice.as_ref())).into_values() {
+            match operation(counts.get(&node).copied().unwrap_or(0), 1) {
+                0 => counts.remove(&node),
+                count => counts.insert(node, count),
+            };
+        }
+        self.ready.extend((!counts.is_empty()).then_some((key, counts)));
+    }
+
     fn observe_object(&mut self, world: &World, object: &Subject, at: Duration) {
-        let name = match object {
-            Subject::EndpointSlice(slice) => slice.metadata.labels.get("kubernetes.io/service-name"),
-            Subject::Service(service) => Some(&service.metadata.name),
-            _ => None,
-        };
-        let Some(key) = name.map(|name| (object.meta().namespace.clone(), name.clone())) else { return };
+        let Some(key) = service_key(object) else { return };
         let Some(service) = world.service(&key.0, &key.1).filter(|service| !service.spec.selector.is_empty()) else {
             self.services.remove(&key);
             return;
         };
-        let nodes: BTreeSet<String> = ready_endpoints(world.slices_of(&key.0, &key.1)).into_values().collect();
+        let nodes: BTreeSet<String> = self.ready.get(&key).into_iter().flat_map(BTreeMap::keys).cloned().collect();
         if !nodes.is_empty() {
             let tracker = self.services.entry(key).or_default();
             let lost_on = std::mem::replace(&mut tracker.nodes, nodes);
@@ -117,18 +132,17 @@ impl ServiceLosses {
 
 /// Returns whether a Service should have pods: a workload in its namespace asks for some that it selects.
 fn is_wanted(world: &World, service: &Service) -> bool {
-    let is_selected = |namespace: &str, labels: &BTreeMap<String, String>| {
-        namespace == service.metadata.namespace
-            && service.spec.selector.iter().all(|(key, value)| labels.get(key) == Some(value))
+    world.wants_pods(&service.metadata.namespace, &service.spec.selector)
+}
+
+/// Returns the namespace and name of a Service, or of the Service of an EndpointSlice.
+fn service_key(object: &Subject) -> Option<(String, String)> {
+    let name = match object {
+        Subject::EndpointSlice(slice) => slice.metadata.labels.get("kubernetes.io/service-name")?,
+        Subject::Service(service) => &service.metadata.name,
+        _ => return None,
     };
-    let deployments = world.deployments().map(|it| (&it.metadata, it.spec.replicas, &it.spec.template.metadata));
-    let sets = world.stateful_sets().map(|it| (&it.metadata, it.spec.replicas, &it.spec.template.metadata));
-    let controllers = world
-        .controllers()
-        .filter_map(|it| Some((&it.metadata, it.spec.replicas, &it.spec.template.as_ref()?.metadata)));
-    let mut workloads = deployments.chain(sets).chain(controllers);
-    workloads.any(|(meta, replicas, template)| replicas != Some(0) && is_selected(&meta.namespace, &template.labels))
-        || world.pods().any(|pod| is_pod_active(pod) && is_selected(&pod.metadata.namespace, &pod.metadata.labels))
+    Some((object.meta().namespace.clone(), name.clone()))
 }
 
 impl From<&Unfinished> for Reason {

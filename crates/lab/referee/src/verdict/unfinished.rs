@@ -161,9 +161,9 @@ fn pod_obstacle(world: &World, pod: &Pod) -> Option<String> {
     if is_pod_ready(pod) {
         return None;
     }
-    let warnings =
-        world.events().filter(|event| event.r#type == "Warning" && event.involved_object.uid == pod.metadata.uid);
-    let latest = warnings.max_by_key(|event| event.metadata.resource_version.parse::<u64>().ok())?;
+    let latest = world
+        .warnings_about(&pod.metadata.uid)
+        .max_by_key(|event| event.metadata.resource_version.parse::<u64>().ok())?;
     // The output of a probe's program may have the value of a Secret.
     let containers = pod.spec.containers.iter().chain(&pod.spec.init_containers);
     let mut probes = containers.flat_map(|it| [&it.liveness_probe, &it.readiness_probe, &it.startup_probe]).flatten();
