@@ -120,7 +120,8 @@ pub fn variables(
     defined
 }
 
-fn set(defined: &mut Vec<(String, String)>, name: String, value: String) {
+/// Defines a variable, or changes its value.
+pub fn set(defined: &mut Vec<(String, String)>, name: String, value: String) {
     match defined.iter_mut().find(|(other, _)| *other == name) {
         Some((_, old)) => *old = value,
         None => defined.push((name, value)),

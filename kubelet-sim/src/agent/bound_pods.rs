@@ -11,6 +11,7 @@ use squall_client::{Cache, Change, Client, Error, Selection};
 use tokio::sync::{Notify, mpsc};
 
 use super::{hints, routes};
+use crate::service_links::ServiceLogs;
 use crate::volumes::sources::without_token_volume;
 
 /// Maximum number of changes queued for a node. On overflow, the node resyncs its pods from the cache.
@@ -21,6 +22,7 @@ pub struct BoundPods {
     /// The pods, grouped by node.
     pub pods: Cache<Pod>,
     pub services: Cache<Service>,
+    pub service_logs: Arc<ServiceLogs>,
     /// Notified when the Service routing table may have changed.
     pub changed: Notify,
     /// The pods that use host ports, by UID.
@@ -33,6 +35,7 @@ impl BoundPods {
         Self {
             pods: Cache::grouped(|pod: &Pod| &pod.spec.node_name).transformed(without_token_volume),
             services: Cache::new(),
+            service_logs: Arc::default(),
             changed: Notify::new(),
             with_host_ports: Mutex::default(),
         }

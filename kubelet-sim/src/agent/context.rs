@@ -17,12 +17,15 @@ use super::runtime_client::Runtime;
 use super::status_permits::StatusPermits;
 use super::volumes::Volumes;
 use crate::node_link::NodeLink;
+use crate::service_links::ServiceLogs;
 
 /// The clients and settings that all workers share.
 #[derive(Clone)]
 pub struct WorkerContext {
     pub client: Client,
     pub runtime: Runtime,
+    /// Whether the runtime is in this process, so that it also receives the extensions of a request.
+    pub is_runtime_in_process: bool,
     pub recorder: Recorder,
     pub timing: Timing,
     /// Whether the races between pods and their traffic end in the worst way (`--late-services`).
@@ -33,6 +36,7 @@ pub struct WorkerContext {
     pub addresses: Arc<Mutex<AddressPool>>,
     pub allocations: Arc<Mutex<Allocations>>,
     pub services: Cache<Service>,
+    pub service_logs: Arc<ServiceLogs>,
     pub network_policies: Arc<NetworkPolicies>,
     pub link: NodeLink,
     pub permits: StatusPermits,

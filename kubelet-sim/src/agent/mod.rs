@@ -121,6 +121,8 @@ async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
             allocations: Arc::default(),
             services: bound_pods.services.clone(),
+            service_logs: bound_pods.service_logs.clone(),
+            is_runtime_in_process: false,
             network_policies: network_policies.clone(),
             link: NodeLink::new(),
             permits: StatusPermits::default(),

@@ -66,6 +66,10 @@ pub async fn follow(
     let slices = Cache::<EndpointSlice>::new();
     let changed = &bound_pods.changed;
     let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delays };
+    let service_changed = |change| {
+        bound_pods.service_logs.record(change);
+        changed.notify_one();
+    };
     let routing = async {
         tokio::select! {
             error = slices.follow(client.clone(), Selection::all(Kind::EndpointSlice), |_| changed.notify_one()) => error,
@@ -73,7 +77,7 @@ pub async fn follow(
         }
     };
     tokio::select! {
-        error = services.follow(client.clone(), Selection::all(Kind::Service), |_| changed.notify_one()) => error,
+        error = services.follow(client.clone(), Selection::all(Kind::Service), service_changed) => error,
         error = routing => error,
     }
 }

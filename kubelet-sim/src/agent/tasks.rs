@@ -22,7 +22,7 @@ use crate::environment::{self, Downward};
 use crate::lifecycle::{
     HandlerError, ResizeReport, Role, StartError, Termination, TerminationStage, all_containers, container_resources,
 };
-use crate::service_links;
+use crate::service_links::may_refer_to_links;
 use crate::volumes::mounts::image_mounts;
 use crate::volumes::sources::mounted_images;
 
@@ -136,7 +136,7 @@ impl ContainerTask {
         &self,
         request: cri::StartContainerRequest,
         pod: &Pod,
-    ) -> Result<cri::StartContainerRequest, StartError> {
+    ) -> Result<tonic::Request<cri::StartContainerRequest>, StartError> {
         let client = &self.context.client;
         let container = &self.container;
         let addresses = PodAddresses { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip };
@@ -149,7 +149,11 @@ impl ContainerTask {
         if !self.pod_ip.is_empty() {
             self.context.network_policies.wait_for_rules(pod).await;
         }
-        contents.service_links = service_links::variables(&self.context.services.all(), pod);
+        let mut links = self.context.service_logs.links_of(pod, self.context.services.get("default", "kubernetes"));
+        // If possible, leave it to the runtime to compute the variables, and only once a command reads them.
+        if !self.context.is_runtime_in_process || self.is_process || may_refer_to_links(container) {
+            contents.service_links = std::mem::take(&mut links).variables();
+        }
         let downward =
             Downward { pod_ip: &self.pod_ip, host_ip: &self.context.host_ip, node: capacity::cpu_and_memory() };
         let variables = environment::variables(pod, container, &contents, downward);
@@ -166,10 +170,19 @@ impl ContainerTask {
         let command = expanded(&container.command);
         let args = expanded(&container.args);
         let environment = variables.into_iter().map(|(name, value)| cri::Variable { name, value }).collect();
-        Ok(cri::StartContainerRequest { command, args, environment, process, image_mounts, ..request })
+        let mut request = tonic::Request::new(cri::StartContainerRequest {
+            command,
+            args,
+            environment,
+            process,
+            image_mounts,
+            ..request
+        });
+        request.extensions_mut().insert(links);
+        Ok(request)
     }
 
-    async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, StartError> {
+    async fn run(&self, request: tonic::Request<cri::StartContainerRequest>) -> Result<cri::Container, StartError> {
         let reply = self.context.runtime.clone().start_container(request).await;
         let reply = reply.map(tonic::Response::into_inner).map_err(|status| match status.code() {
             tonic::Code::FailedPrecondition => StartError::Config(status.message().to_owned()),

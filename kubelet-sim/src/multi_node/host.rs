@@ -180,6 +180,8 @@ impl Host {
                 addresses: Arc::new(Mutex::new(AddressPool::new(self.range))),
                 allocations: Arc::default(),
                 services: bound_pods.services.clone(),
+                service_logs: bound_pods.service_logs.clone(),
+                is_runtime_in_process: true,
                 network_policies: self.shared.network_policies.clone(),
                 link: self.link.clone(),
                 permits: permits.clone(),

@@ -30,6 +30,7 @@ use super::simulated::{Simulated, port_warnings};
 use super::termination_message::TerminationMessageSource;
 use super::usage::Meter;
 use super::{RuntimeConfig, memory_volumes};
+use crate::service_links::ServiceLinks;
 
 /// The number of unread events that are buffered for a kubelet. A kubelet that falls further behind must resync.
 const EVENT_CAPACITY: usize = 256;
@@ -156,8 +157,12 @@ impl Containers {
     }
 
     /// Starts a container, without waiting for it to listen. A repeated request for the same attempt returns the
-    /// existing container.
-    pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
+    /// existing container. `links` adds to the environment variables of the request.
+    pub async fn start(
+        &self,
+        mut request: cri::StartContainerRequest,
+        links: ServiceLinks,
+    ) -> Result<cri::StartContainerReply, Status> {
         let config = &self.inner.config;
         let runnable = self.inner.images.find(config, &request.image).await?;
         let same = |info: &cri::Container| {
@@ -199,6 +204,7 @@ impl Containers {
         let paths = config.paths.clone();
         let StartedContainer { backend, log, meter, warnings, run } = match runnable {
             Runnable::Real { program, .. } => {
+                request.environment = links.with(request.environment);
                 self.release_old_attempts(&info);
                 let siblings = self.processes_of_pod(&request.pod_uid);
                 let project = config.project.clone();
@@ -207,7 +213,7 @@ impl Containers {
             }
             Runnable::Simulated { image, warning } => {
                 let (simulated, program, mut warnings) =
-                    Simulated::new(request, &info.id, *image, network, paths, second);
+                    Simulated::new(request, links, &info.id, *image, network, paths, second);
                 warnings.extend(warning);
                 let log = Arc::new(Log::new());
                 let meter = simulated.meter.clone();

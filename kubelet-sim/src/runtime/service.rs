@@ -91,7 +91,8 @@ impl Runtime for RuntimeService {
         &self,
         request: Request<cri::StartContainerRequest>,
     ) -> Result<Response<cri::StartContainerReply>, Status> {
-        Ok(Response::new(self.containers.start(request.into_inner()).await?))
+        let links = request.extensions().get().cloned().unwrap_or_default();
+        Ok(Response::new(self.containers.start(request.into_inner(), links).await?))
     }
 
     async fn stop_container(

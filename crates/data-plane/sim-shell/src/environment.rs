@@ -1,6 +1,6 @@
 //! The environment in which the programs of a simulated container run.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -22,6 +22,14 @@ pub trait PredefinedCommands: Send + Sync {
     }
 }
 
+/// Environment variables that are computed on first use. There may be thousands, and most containers never read them.
+pub type LazyVariables = Arc<LazyLock<Vec<cri::Variable>, Box<dyn FnOnce() -> Vec<cri::Variable> + Send>>>;
+
+/// Returns the variables that `compute` will return.
+pub fn lazy_variables(compute: impl FnOnce() -> Vec<cri::Variable> + Send + 'static) -> LazyVariables {
+    Arc::new(LazyLock::new(Box::new(compute)))
+}
+
 /// The image, network, files and clock of a simulated container.
 #[derive(Clone)]
 pub struct Environment {
@@ -31,7 +39,7 @@ pub struct Environment {
     /// The real duration of one second of cluster time. Cluster time may run faster than real time.
     pub second: Duration,
     /// The environment variables.
-    pub variables: Arc<[cri::Variable]>,
+    pub variables: LazyVariables,
     /// The file system.
     pub files: Files,
     /// The start time of the container.
@@ -47,7 +55,7 @@ impl Environment {
             image,
             network,
             second: Duration::from_secs(1),
-            variables: Arc::default(),
+            variables: lazy_variables(Vec::new),
             files: Files::for_test(),
             started_at: Instant::now(),
             runs_once: false,

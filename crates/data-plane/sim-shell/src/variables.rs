@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use squall_proto::squall::cri::v1 as cri;
-
-use super::environment::Environment;
+use super::environment::{Environment, LazyVariables};
 use super::value::Value;
 
 /// The maximum number of variables that a script may set. Further ones are dropped.
@@ -22,7 +20,7 @@ pub fn rematch_name(index: &str) -> String {
 /// The variables of a command. Clones are cheap, and independent of each other.
 #[derive(Clone)]
 pub struct Variables {
-    environment: Arc<[cri::Variable]>,
+    environment: LazyVariables,
     pod: String,
     assigned: Arc<BTreeMap<String, Value>>,
 }

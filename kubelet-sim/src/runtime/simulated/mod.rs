@@ -28,7 +28,7 @@ use futures_util::future::BoxFuture;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use squall_server::ports;
-use squall_sim_shell::environment::{Environment, PredefinedCommands};
+use squall_sim_shell::environment::{Environment, PredefinedCommands, lazy_variables};
 use squall_sim_shell::files::{Files, ImageContents};
 use squall_sim_shell::hosted::{self, HostedProgram, Launch};
 use squall_sim_shell::network::PodNetwork;
@@ -44,6 +44,7 @@ use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
 use crate::catalog::{Image, ProgramKind};
+use crate::service_links::ServiceLinks;
 use command::{Command, follow};
 use program::{Program, ReadFile, Selection};
 use site::Site;
@@ -71,6 +72,7 @@ impl Simulated {
     /// Creates a container. Also returns its program, and warnings about behavior that differs from the pod spec.
     pub fn new(
         mut request: cri::StartContainerRequest,
+        links: ServiceLinks,
         id: &str,
         image: Image,
         network: Network,
@@ -105,7 +107,7 @@ impl Simulated {
             image: image.clone(),
             network: network.clone(),
             second,
-            variables: request.environment.into(),
+            variables: lazy_variables(move || links.with(request.environment)),
             files,
             started_at: Instant::now(),
             runs_once: request.runs_once,
