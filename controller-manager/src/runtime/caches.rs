@@ -34,6 +34,12 @@ use super::untyped::UntypedCaches;
 #[derive(Clone)]
 pub struct SharedMeta(Arc<dyn Meta + Send + Sync>);
 
+impl<K: Meta + Send + Sync + 'static> From<Arc<K>> for SharedMeta {
+    fn from(object: Arc<K>) -> Self {
+        Self(object)
+    }
+}
+
 impl Deref for SharedMeta {
     type Target = ObjectMeta;
 
@@ -280,8 +286,7 @@ impl Caches {
         old: Option<Arc<K>>,
         new: Option<Arc<K>>,
     ) {
-        let meta = |object: Option<Arc<K>>| object.map(|object| SharedMeta(object));
-        let change = ObjectChange { kind, old: meta(old), new: meta(new) };
+        let change = ObjectChange { kind, old: old.map(Into::into), new: new.map(Into::into) };
         // Renewals are the only changes in an idle cluster. No controller reacts to one, but each would be woken.
         if !change.is_lease_renewal() {
             // Sending fails if no controller is subscribed, which is normal on a standby replica.

@@ -13,13 +13,17 @@ use squall_api::core::v1::Pod;
 use squall_api::disruption::{ExpectedScale, budget, expected_scale, failed, is_relative};
 use squall_api::event_record::{EventRecord, EventType, ObjectId};
 use squall_api::labels::Selector;
-use squall_api::metav1::v1::{ObjectMeta, OwnerReference};
+use squall_api::metav1::v1::OwnerReference;
 use squall_api::policy::v1::PodDisruptionBudget;
 use squall_client::Selects;
 use squall_collections::Order;
 use squall_server::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
+
+/// Up to this many budgets in the cluster, it is cheaper to reconcile all of a namespace than to find those that a change
+/// affects.
+const FEW_BUDGETS: usize = 8;
 
 /// The prefix of a work queue key that names a pod instead of a PodDisruptionBudget. Object names cannot contain `/`,
 /// so the two kinds of keys cannot collide.
@@ -58,7 +62,7 @@ impl Controller for DisruptionController {
                     .pods
                     .get(&meta.namespace, &meta.name)
                     .filter(|pod| stale::disruption_condition(pod).is_some());
-                let mut keys = budgets_of(caches, change.old_and_new());
+                let mut keys = affected_budgets(change, caches);
                 keys.extend(pod.map(|pod| pod_key(&pod)));
                 keys
             }
@@ -66,16 +70,7 @@ impl Controller for DisruptionController {
             CachedKind::Deployment
             | CachedKind::ReplicaSet
             | CachedKind::ReplicationController
-            | CachedKind::Untyped(_)
-                if !caches.disruption_budgets.is_empty() =>
-            {
-                let mut owners = Vec::from_iter(change.old_and_new().map(|meta| meta.uid.clone()));
-                owners.dedup();
-                let sets = Vec::from_iter(owners.iter().flat_map(|uid| caches.replica_sets.controlled_by(uid)));
-                let owners = owners.iter().chain(sets.iter().map(|set| &set.metadata.uid));
-                let pods = Vec::from_iter(owners.flat_map(|uid| caches.pods.controlled_by(uid)));
-                budgets_of(caches, pods.iter().map(|pod| &pod.metadata))
-            }
+            | CachedKind::Untyped(_) => affected_budgets(change, caches),
             _ => Vec::new(),
         }
     }
@@ -114,12 +109,23 @@ impl Controller for DisruptionController {
     }
 }
 
-/// Returns the budgets that select any of these pods, sorted by name.
-fn budgets_of<'a>(caches: &Caches, pods: impl Iterator<Item = &'a ObjectMeta>) -> Vec<Key> {
-    let mut pods = Vec::from_iter(pods);
+/// Returns the budgets that a change of a pod or of a workload may affect, sorted by name.
+fn affected_budgets(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
+    let key = |budget: Arc<PodDisruptionBudget>| Key::new(&budget.metadata.namespace, &budget.metadata.name);
+    if caches.disruption_budgets.len() <= FEW_BUDGETS {
+        let namespace = change.latest().map_or("", |meta| &meta.namespace);
+        return caches.disruption_budgets.in_namespace(namespace).into_iter().map(key).collect();
+    }
+    let mut owners = Vec::from_iter(change.old_and_new().map(|meta| &meta.uid));
+    owners.dedup();
+    let sets = Vec::from_iter(owners.iter().flat_map(|uid| caches.replica_sets.controlled_by(uid)));
+    owners.extend(sets.iter().map(|set| &set.metadata.uid));
+    let owned = Vec::from_iter(owners.iter().flat_map(|uid| caches.pods.controlled_by(uid)));
+    let itself = change.old_and_new().filter(|_| change.kind == CachedKind::Pod);
+    let mut pods = Vec::from_iter(itself.chain(owned.iter().map(|pod| &pod.metadata)));
     pods.dedup_by_key(|pod| (&pod.namespace, &pod.labels));
     let budgets = pods.iter().flat_map(|pod| caches.disruption_budgets.selecting(&pod.namespace, &pod.labels));
-    let mut keys = Vec::from_iter(budgets.map(|budget| Key::new(&budget.metadata.namespace, &budget.metadata.name)));
+    let mut keys = Vec::from_iter(budgets.map(key));
     keys.order_by(|a, b| a.name.cmp(&b.name));
     keys.dedup();
     keys
@@ -195,6 +201,30 @@ mod tests {
             }
             other => unreachable!("{other:?}"),
         }
+    }
+
+    #[test]
+    fn change_affects_only_budgets_of_its_pods() {
+        let caches = Caches::new();
+        let meta = |name: &str, app: &str, owner: &str| {
+            let owners = [json!({"uid": owner, "controller": true})];
+            json!({"metadata": {"name": name, "uid": name, "labels": {"app": app}, "ownerReferences": owners}})
+        };
+        for app in (0..=FEW_BUDGETS).map(|index| index.to_string()) {
+            let budget = json!({"metadata": {"name": app}, "spec": {"selector": {"matchLabels": {"app": app}}}});
+            caches.disruption_budgets.insert_for_test(serde_json::from_value(budget).unwrap(), 1);
+        }
+        caches.replica_sets.insert_for_test(serde_json::from_value(meta("set", "", "deployment")).unwrap(), 1);
+        caches.pods.insert_for_test(serde_json::from_value(meta("pod", "3", "set")).unwrap(), 1);
+        let affected = |kind, name, apps: [&str; 2]| {
+            let [old, new] =
+                apps.map(|app| Some(Arc::new(serde_json::from_value::<Pod>(meta(name, app, "")).unwrap()).into()));
+            Vec::from_iter(affected_budgets(&ObjectChange { kind, old, new }, &caches).into_iter().map(|key| key.name))
+        };
+        assert_eq!(affected(CachedKind::Pod, "pod", ["5", "3"]), ["3", "5"]);
+        assert_eq!(affected(CachedKind::ReplicaSet, "set", ["5", "5"]), ["3"]);
+        assert_eq!(affected(CachedKind::Deployment, "deployment", ["5", "5"]), ["3"]);
+        assert!(affected(CachedKind::Deployment, "other", ["5", "5"]).is_empty());
     }
 
     #[test]
