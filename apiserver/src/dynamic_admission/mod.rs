@@ -10,6 +10,8 @@ mod policies;
 mod request;
 mod webhook;
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -17,7 +19,6 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 use squall_api::cel::Value;
-use squall_api::kinds::SchemaDefinedObject;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::patch::{Patch, Problem};
 use squall_api::policy_expressions::{NAMESPACE, Scope};
@@ -29,7 +30,7 @@ use uuid::Uuid;
 
 use crate::conversion::convert_one;
 use crate::keys;
-use crate::registry::{GroupResource, Registry, decode_stored, list_schema_defined};
+use crate::registry::{GroupResource, Registry, decode_stored};
 use crate::request::{ResourceRef, ServedKind};
 pub use request::{Operation, Request};
 use webhook::{JsonPair, Webhook, WebhookType};
@@ -116,9 +117,10 @@ impl<'a> Admission<'a> {
     pub async fn mutate(&mut self, mut object: Option<Object>, old: Option<&Object>) -> Result<Option<Object>, Error> {
         object = self.run_mutating_policies(object, old, Reinvocation::Never).await?;
         let before = (object.clone(), self.payload.new.clone());
-        let hooks = self.webhooks(MUTATING)?;
+        let configurations = self.read_configs::<Vec<Webhook>>(MUTATING, "webhooks")?;
+        let hooks = Vec::from_iter(configurations.values().flatten());
         let mut reinvoke = Vec::new();
-        for hook in &hooks {
+        for hook in hooks {
             if let Some(outcome) =
                 self.call_webhook(WebhookType::Mutating, hook, ObjectPair { new: object.as_ref(), old }).await?
             {
@@ -145,7 +147,8 @@ impl<'a> Admission<'a> {
     /// Runs the validating policies and webhooks on the object as it would be stored.
     pub async fn validate(&mut self, pair: ObjectPair<'_>) -> Result<(), Error> {
         self.run_validating_policies(pair).await?;
-        let hooks = self.webhooks(VALIDATING)?;
+        let configurations = self.read_configs::<Vec<Webhook>>(VALIDATING, "webhooks")?;
+        let hooks = Vec::from_iter(configurations.values().flatten());
         let responses = join_all(hooks.iter().map(|hook| self.call_webhook(WebhookType::Validating, hook, pair))).await;
         for outcome in responses.into_iter().collect::<Result<Vec<_>, Error>>()?.into_iter().flatten() {
             self.record_outcome(outcome);
@@ -181,22 +184,13 @@ impl<'a> Admission<'a> {
         outcome.changed
     }
 
-    /// Reads all configurations of the resource `plural`, sorted by name. Returns each configuration's name and its
-    /// parsed `field`.
-    fn read_configs<T: DeserializeOwned>(&self, plural: &str, field: &str) -> Result<Vec<(String, T)>, Error> {
-        let found =
-            list_schema_defined(&self.registry.member().view().state(), GroupResource { group: GROUP, plural }, "")?;
-        let parse = |object: SchemaDefinedObject| {
-            let json = object.at(field).cloned().unwrap_or_default();
-            // Validation has already rejected configurations that cannot be parsed.
-            serde_json::from_value(json).ok().map(|config| (object.metadata.name, config))
-        };
-        Ok(found.into_iter().filter_map(parse).collect())
-    }
-
-    fn webhooks(&self, plural: &str) -> Result<Vec<Webhook>, Error> {
-        let configurations: Vec<(String, Vec<Webhook>)> = self.read_configs(plural, "webhooks")?;
-        Ok(configurations.into_iter().flat_map(|(_, webhooks)| webhooks).collect())
+    /// Returns the parsed `field` of each configuration of the resource `plural`, by name.
+    fn read_configs<T: DeserializeOwned + Send + Sync + 'static>(
+        &self,
+        plural: &str,
+        field: &str,
+    ) -> Result<Arc<BTreeMap<String, T>>, Error> {
+        self.registry.parsed(GroupResource { group: GROUP, plural }, field)
     }
 
     /// Returns the version in which a webhook or policy expects the object, or `None` if `matcher` does not match the

@@ -1,7 +1,5 @@
 //! Finds the admission policies bound to a request and runs them on its object.
 
-use std::collections::BTreeMap;
-
 use squall_api::cel::Value;
 use squall_api::{Error, Object};
 use squall_objects::admission::{Binding, EvalContext, Policy, Reinvocation};
@@ -29,10 +27,6 @@ struct PolicyInput<'a> {
 }
 
 impl Admission<'_> {
-    fn policies(&self, resources: &PolicyResources) -> Result<BTreeMap<String, Policy>, Error> {
-        Ok(self.read_configs(resources.policies, "spec")?.into_iter().collect())
-    }
-
     /// Returns the input for a policy binding, or `None` if the policy or binding does not match the request.
     async fn policy_input(
         &self,
@@ -62,9 +56,9 @@ impl Admission<'_> {
         if new.is_none() && !self.has_mutable_payload() {
             return Ok(None);
         }
-        let policies = self.policies(&MUTATING)?;
-        let bindings: Vec<(String, Binding)> = self.read_configs(MUTATING.bindings, "spec")?;
-        for (name, binding) in &bindings {
+        let policies = self.read_configs::<Policy>(MUTATING.policies, "spec")?;
+        let bindings = self.read_configs::<Binding>(MUTATING.bindings, "spec")?;
+        for (name, binding) in bindings.iter() {
             let policy = policies.get(&binding.policy_name);
             let Some(policy) = policy.filter(|policy| pass == Reinvocation::Never || policy.reinvocation == pass)
             else {
@@ -102,10 +96,10 @@ impl Admission<'_> {
 
     /// Runs every bound validating policy.
     pub(super) async fn run_validating_policies(&mut self, pair: ObjectPair<'_>) -> Result<(), Error> {
-        let policies = self.policies(&VALIDATING)?;
-        let bindings: Vec<(String, Binding)> = self.read_configs(VALIDATING.bindings, "spec")?;
+        let policies = self.read_configs::<Policy>(VALIDATING.policies, "spec")?;
+        let bindings = self.read_configs::<Binding>(VALIDATING.bindings, "spec")?;
         let mut warnings = Vec::new();
-        for (name, binding) in &bindings {
+        for (name, binding) in bindings.iter() {
             let Some(policy) = policies.get(&binding.policy_name) else { continue };
             let Some(input) = self.policy_input(policy, binding, pair).await? else { continue };
             let violations = match input.params {

@@ -113,6 +113,7 @@ struct Inner {
     quota_lock: quota::QuotaLock,
     grants: grants::GrantsCache,
     definitions: definitions::DefinitionCache,
+    parsed: schema_defined::ParsedCache,
     contact: contact::Contact,
     pinned: pinned::PinnedStates,
 }
@@ -141,6 +142,7 @@ impl Registry {
                 quota_lock: quota::QuotaLock::default(),
                 grants: grants::GrantsCache::default(),
                 definitions: definitions::DefinitionCache::default(),
+                parsed: schema_defined::ParsedCache::default(),
                 contact: contact::Contact::default(),
                 pinned: pinned::PinnedStates::default(),
             }),
