@@ -1,0 +1,1 @@
+"""Measures how the cost of each command grows with the size of its work."""
