@@ -300,7 +300,9 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
             objects.by_label = Some(index);
         }
         let objects = self.read();
-        let mut found = match objects.by_label.as_ref().and_then(|index| index.candidates(namespace, selector)) {
+        let candidates = objects.by_label.as_ref().and_then(|index| index.candidates(namespace, selector));
+        // A scan is cheaper than looking up most of the objects.
+        let mut found = match candidates.filter(|keys| keys.len() <= objects.by_key.len() / 2) {
             Some(keys) => keys.into_iter().filter_map(|key| objects.by_key.get(key)).cloned().collect(),
             None => with_prefix(&objects.by_key, namespace, ""),
         };
