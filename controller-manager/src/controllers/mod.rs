@@ -54,7 +54,7 @@ const CONTROLLERS: &[(&str, StartFn)] = &[
     ("statefulset-controller", |caches, client, timing| {
         start_for_pods(stateful_set::StatefulSetController::new(timing), caches, client.clone(), timing)
     }),
-    ("scheduler", |caches, client, _| start(scheduler::Scheduler, caches, client.clone())),
+    ("scheduler", |caches, client, _| start(scheduler::Scheduler::default(), caches, client.clone())),
     ("endpointslice-controller", |caches, client, _| {
         start(endpoint_slice::EndpointSliceController, caches, client.clone())
     }),

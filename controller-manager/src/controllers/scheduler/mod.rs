@@ -1,12 +1,14 @@
 //! The scheduler, which binds each unscheduled pod to the best node that can run it.
 //!
-//! `node_info` tracks a node and its pods, and `pod_info` holds a pod's requirements. `fit` chooses the node, using
+//! `node_info` tracks a node and its pods, `load` keeps their sums between rounds, and `pod_info` holds a pod's
+//! requirements. `fit` chooses the node, using
 //! `affinity` (node and inter-pod affinity), `spread` (topology spread constraints) and `storage` (volumes). The rules
 //! of the filters are in [`squall_scheduling`].
 //! A pod that fits on no node may evict lower-priority pods (`preemption`).
 
 mod affinity;
 mod fit;
+mod load;
 mod node_info;
 mod pod_info;
 mod preemption;
@@ -32,6 +34,7 @@ use squall_collections::Order;
 
 use super::persistent_volume::{cached, pods};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
+use load::{LoadTracker, Loads};
 use node_info::NodeInfo;
 use pod_info::PodInfo;
 use preemption::priority;
@@ -53,12 +56,17 @@ const COOLDOWN_PER_NODE: Duration = Duration::from_micros(20);
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Assigns pods to nodes.
-pub struct Scheduler;
+#[derive(Default)]
+pub struct Scheduler {
+    loads: LoadTracker,
+}
 
 /// All nodes, the scheduled pods, and the pods waiting to be scheduled.
 #[derive(Default)]
 pub struct Observed {
     nodes: Vec<Arc<Node>>,
+    loads: Loads,
+    /// The scheduled pods that `loads` does not cover.
     scheduled: Vec<Arc<Pod>>,
     waiting: Vec<Arc<Pod>>,
     /// The storage for the claims of the waiting pods.
@@ -94,19 +102,27 @@ impl Controller for Scheduler {
         let mut waiting = caches.pods.group("");
         waiting.retain(|pod| is_waiting(pod));
         if waiting.is_empty() {
+            self.loads.expire();
             return None;
         }
         // The caches are still loading just after a leader change. Pods without claims are scheduled anyway, because
         // they do not depend on the storage caches.
         let storage_unsynced = !Storage::is_synced(caches);
         waiting.retain(|pod| !storage_unsynced || pods::claims(pod).next().is_none());
-        let mut scheduled = caches.pods.all();
-        scheduled.retain(|pod| !pod.spec.node_name.is_empty() && !is_pod_terminal(pod));
+        let nodes = caches.nodes.all();
+        let (loads, mut scheduled) = self.loads.observe(&nodes, &caches.pods);
         let namespaces = caches.namespaces.all();
         waiting.iter_mut().chain(&mut scheduled).for_each(|pod| affinity::resolve_namespaces(pod, &namespaces));
-        let nodes = caches.nodes.all();
         let budgets = caches.disruption_budgets.all();
-        Some(Observed { nodes, scheduled, storage: Storage::of(&waiting, caches), waiting, budgets, storage_unsynced })
+        Some(Observed {
+            nodes,
+            loads,
+            scheduled,
+            storage: Storage::of(&waiting, caches),
+            waiting,
+            budgets,
+            storage_unsynced,
+        })
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
@@ -122,13 +138,15 @@ fn is_waiting(pod: &Pod) -> bool {
 }
 
 fn plan(observed: Observed, now: Timestamp) -> Plan {
-    let Observed { nodes, mut scheduled, mut waiting, storage, budgets, storage_unsynced } = observed;
+    let Observed { nodes, loads, mut scheduled, mut waiting, storage, budgets, storage_unsynced } = observed;
     for pod in &mut scheduled {
         if let Some(spec) = spec_during_resize(pod) {
             Arc::make_mut(pod).spec = spec;
         }
     }
-    let mut node_infos: Vec<NodeInfo> = nodes.iter().map(|node| NodeInfo::new(node)).collect();
+    let count = loads.values().map(|load| load.pods.len()).fold(scheduled.len(), usize::saturating_add);
+    let load_of = |node: &Node| loads.get(&node.metadata.name).map(Arc::as_ref);
+    let mut node_infos: Vec<NodeInfo> = nodes.iter().map(|node| NodeInfo::with_load(node, load_of(node))).collect();
     let node_indexes: HashMap<&str, usize> =
         nodes.iter().enumerate().map(|(index, node)| (node.metadata.name.as_str(), index)).collect();
     for pod in &scheduled {
@@ -142,19 +160,19 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
         (i64::from(priority(pod)).saturating_neg(), created.seconds, created.nanos, pod.metadata.name.clone())
     });
     let cooldown_for = |each: Duration, count: usize| each.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX));
-    let cooldown =
-        cooldown_for(COOLDOWN_PER_POD, scheduled.len()).saturating_add(cooldown_for(COOLDOWN_PER_NODE, nodes.len()));
+    let cooldown = cooldown_for(COOLDOWN_PER_POD, count).saturating_add(cooldown_for(COOLDOWN_PER_NODE, nodes.len()));
     let mut plan = Plan { cooldown, requeue_after: storage_unsynced.then_some(RETRY_INTERVAL), ..Plan::default() };
-    let batch =
-        scheduled.len().clamp(MIN_BATCH_SIZE, LARGE_BATCH_SIZE).max(scheduled.len() / SCHEDULED_PODS_PER_BATCH_SLOT);
-    let mut round = Round::new(node_infos, storage, &budgets, scheduled.iter().map(|pod| priority(pod)).min());
+    let batch = count.clamp(MIN_BATCH_SIZE, LARGE_BATCH_SIZE).max(count / SCHEDULED_PODS_PER_BATCH_SLOT);
+    let priorities =
+        loads.values().filter_map(|load| load.lowest_priority).chain(scheduled.iter().map(|pod| priority(pod)));
+    let mut round = Round::new(node_infos, storage, &budgets, priorities.min());
     for pod in &waiting {
         // Only bound pods count towards the batch, so that unschedulable pods do not block other pods.
         if round.bindings.len() >= batch {
             plan.requeue(Duration::ZERO);
             break;
         }
-        round.schedule(pod, scheduled.len().saturating_add(round.bindings.len()), now);
+        round.schedule(pod, count.saturating_add(round.bindings.len()), now);
     }
     if round.has_unschedulable {
         plan.requeue(RETRY_INTERVAL);

@@ -6,6 +6,7 @@ use squall_api::core::v1::{Node, Pod};
 use squall_api::quantity::{self, Quantity};
 use squall_scheduling::host_ports::HostPort;
 
+use super::load::Load;
 use super::pod_info::{PodInfo, owner};
 
 /// A Node annotation that overrides allocatable resources, for example `cpu=4,memory=16Gi`. With it, `squall test`
@@ -29,6 +30,8 @@ pub struct NodeInfo<'a> {
     background: [i128; 2],
     /// The allocatable pods, CPU and memory, cached because every filter run needs them.
     common_allocatable: [i128; 3],
+    /// The pods that the node started the round with. `requested` includes them, and `owners` does not.
+    load: Option<&'a Load>,
     requested: HashMap<&'a str, i128>,
     /// The requested CPU and memory used for scoring, including the default requests.
     scoring_requests: [i128; 2],
@@ -55,11 +58,23 @@ impl<'a> NodeInfo<'a> {
             pods: Vec::new(),
             pods_with_preferences: Vec::new(),
             pods_with_anti_affinity: Vec::new(),
+            load: None,
             requested: HashMap::new(),
             scoring_requests: [0; 2],
             owners: HashMap::new(),
             ports: HashSet::new(),
         }
+    }
+
+    /// Creates the state of a node with the pods of a load.
+    pub fn with_load(node: &'a Node, load: Option<&'a Load>) -> Self {
+        let mut node_info = Self { load, ..Self::new(node) };
+        if let Some(load) = load {
+            node_info.pods.extend(load.pods.iter().map(AsRef::as_ref));
+            node_info.requested.extend(load.requested.iter().map(|(resource, amount)| (resource.as_str(), *amount)));
+            node_info.scoring_requests = load.scoring_requests;
+        }
+        node_info
     }
 
     pub fn name(&self) -> &str {
@@ -124,11 +139,9 @@ impl<'a> NodeInfo<'a> {
 
     /// Returns the number of pods on the node with the same controller, or 0 for a pod without a controller.
     pub fn siblings(&self, pod: &Pod) -> i64 {
-        Some(owner(pod))
-            .filter(|owner| !owner.is_empty())
-            .and_then(|owner| self.owners.get(owner))
-            .copied()
-            .unwrap_or(0)
+        let Some(owner) = Some(owner(pod)).filter(|owner| !owner.is_empty()) else { return 0 };
+        let of_load = self.load.and_then(|load| load.owners.get(owner)).copied().unwrap_or(0);
+        of_load.saturating_add(self.owners.get(owner).copied().unwrap_or(0))
     }
 
     /// Returns the requested share of the node's CPU and memory with this pod added, in thousandths. Containers without
