@@ -120,7 +120,7 @@ impl TimelineBuilder {
         match *share {
             Share::Nothing => {}
             Share::Available(count) => {
-                self.now.available = self.now.available.saturating_add(count.saturating_mul(sign.into()))
+                self.now.available = self.now.available.saturating_add(count.saturating_mul(sign.into()));
             }
             Share::ActivePod { version, is_ready } => {
                 let [active, ready] =
@@ -188,7 +188,7 @@ mod tests {
     fn random_change(random: &mut fastrand::Rng) -> Change {
         let number = random.u8(..8);
         let object = json!({
-            "metadata": {"uid": number.to_string(), "namespace": if number % 4 == 0 { "other" } else { "own" }},
+            "metadata": {"uid": number.to_string(), "namespace": if number.is_multiple_of(4) { "other" } else { "own" }},
             "spec": {"containers": [{"image": random.choice(["app:v1", "app:v2"])}]},
             "status": {
                 "phase": random.choice(["Running", "Running", "Failed"]),
