@@ -101,7 +101,9 @@ def measure(
             shapes.write(cluster.directory / "small", shapes.workloads(shape, size // FACTOR, args.seed))
             (cluster.directory / "small/scenario.yaml").write_text(steps.SCENARIO)
             for step in selected(steps.SIMULATED):
-                yield from attempt(cluster, step)
+                # The arm of a scenario has only one namespace.
+                if shape != "namespaces" or not step.startswith("squall chaos run"):
+                    yield from attempt(cluster, step)
         if not selected([steps.CREATE, *steps.ON_CLUSTER]):
             return
         shapes.write(cluster.directory, shapes.workloads(shape, size, args.seed))

@@ -19,7 +19,7 @@ TIMEOUT_SECONDS = 300
 # The servers are at rest if they use less than this share of a core for this long. kube-proxy's rate limit is shorter.
 REST_SHARE, REST_SECONDS = 0.05, 1.2
 # A verdict or a finding is no failure of these commands.
-JUDGING = ("squall chaos", "squall test", "squall why", "squall diff")
+JUDGING = ("squall chaos judge", "squall chaos sweep", "squall test", "squall why", "squall diff")
 
 
 @dataclass(frozen=True)
