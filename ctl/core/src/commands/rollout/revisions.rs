@@ -6,6 +6,7 @@ use squall_api::apps::v1::{ControllerRevision, Deployment, ReplicaSet};
 use squall_api::controller_revision::template_of;
 use squall_api::core::v1::PodTemplateSpec;
 use squall_api::kinds::{OneKind, SchemaDefinedObject};
+use squall_api::labels::Selector;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Object, meta, revision};
 use squall_client::{Api, ResourceRef};
@@ -54,7 +55,8 @@ impl Workload {
 
 async fn deployment_revisions(context: &Context, deployment: &Deployment) -> Result<Vec<Revision>, Failure> {
     let api: Api<ReplicaSet> = Api::new(context.client.clone(), &deployment.metadata.namespace);
-    let mut sets = api.list("", "").await?;
+    let selector = Selector::from_label_selector(deployment.spec.selector.as_ref()).unwrap_or_default();
+    let mut sets = api.list(&selector.to_string(), "").await?;
     sets.retain(|set| revision::is_owned(set, deployment) && revision::revision(set) > 0);
     sets.order_by_key(revision::revision);
     let revision = |set: ReplicaSet| Revision {
