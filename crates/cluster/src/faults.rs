@@ -2,7 +2,6 @@
 //! through the link proxy).
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, ensure};
@@ -53,6 +52,13 @@ impl Cluster {
         Ok(entry)
     }
 
+    /// Returns the address at which the link proxy balances the connections of a client slot, if there is a link proxy.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn balancer(&self, slot: usize) -> Option<SocketAddr> {
+        End::Client(slot).port().filter(|_| self.options().links).map(|port| self.dir.network().any_apiserver(port))
+    }
+
     /// Appends an incomplete record to the Raft log of a stopped API server, as a power cut may do.
     pub fn tear_log(&self, member: MemberName) -> anyhow::Result<()> {
         self.check_present()?;
@@ -80,8 +86,7 @@ impl Cluster {
         for client in (0..CLIENTS).map(End::Client) {
             if let Some(port) = client.port() {
                 let listen_address = self.dir.network().any_apiserver(port);
-                let dir = self.dir().to_owned();
-                proxy.balance(client, listen_address, move || backends(&dir))?;
+                proxy.balance(client, listen_address, backends)?;
             }
         }
         for from in self.members().into_iter().filter_map(End::at_gateway) {
@@ -100,8 +105,9 @@ impl Cluster {
 }
 
 /// Returns the current apiservers, and a client for their health checks.
-fn backends(dir: &Path) -> anyhow::Result<(Vec<Backend>, Client)> {
-    let dir = ClusterDir::open(dir)?;
+fn backends() -> anyhow::Result<(Vec<Backend>, Client)> {
+    // The link proxy works in the cluster's directory. Its absolute path changes when a simulation is copied.
+    let dir = ClusterDir::open(&squall_platform::process::resolve("."))?;
     let apiservers = dir.members().into_iter().filter(|member| member.role == Role::Apiserver);
     let backend = |member: MemberName| {
         let address = dir.network().apiserver(member.index).parse()?;

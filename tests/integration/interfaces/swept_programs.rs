@@ -163,6 +163,19 @@ async fn cells_get_the_files_of_the_installation_and_parallel_writes_keep_their_
 }
 
 #[tokio::test]
+async fn program_reaches_another_apiserver_when_its_own_is_killed() {
+    let Some((workdir, ctl)) = workdir() else { return };
+    let script = "kubectl create configmap first; for _ in 1 2 3 4 5; do kubectl create configmap last && exit; sleep 1; done; exit 1";
+    write(&workdir, "deploy.sh", script);
+    let rows = "--fault kill:\tapiserver-0 --fault kill:\tapiserver-1 --fault kill:\tapiserver-2";
+    let output = ctl.run(&format!("chaos sweep -o json --no-repair {rows} -- sh deploy.sh")).await.unwrap();
+    let map: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let cells = map["updates"][0]["cells"].as_array().unwrap();
+    let is_finished = |cell: &Value| cell["outcome"] == "finished" || cell["outcome"] == "noEffect";
+    assert!(cells.len() >= 3 && cells.iter().all(is_finished), "{map}");
+}
+
+#[tokio::test]
 async fn kubectl_means_kubectl() {
     let Some((workdir, ctl)) = workdir() else { return };
     for version in ["v1", "v2"] {

@@ -40,7 +40,11 @@ impl Workspace {
         fs::create_dir_all(home.join(".kube")).with_context(|| format!("creating {}", home.display()))?;
         copy_directory(options.files.as_ref().unwrap_or(&dir), &base.canonicalize()?.join("files"))?;
         let admin = Kubeconfig::read(&cluster.client_kubeconfig(state.slot)?)?;
-        let server: SocketAddr = admin.server()?.trim_start_matches("https://").parse()?;
+        // The kubeconfig of a simulation names only the first apiserver, and a program cannot move on to another one.
+        let server: SocketAddr = match cluster.balancer(state.slot).filter(|_| squall_platform::is_simulated()) {
+            Some(balancer) => balancer,
+            None => admin.server()?.trim_start_matches("https://").parse()?,
+        };
         let endpoints = vec![format!("https://{server}")];
         let entry = ClusterEntry { endpoints, namespace: state.namespace.clone(), ..admin.current()? };
         write_private(&home.join(ClientFlags::KUBECONFIG), Kubeconfig::of(&entry).to_text().as_bytes())?;
