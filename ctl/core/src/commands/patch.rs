@@ -1,8 +1,11 @@
 //! `squall patch`.
 
+use std::pin::pin;
+
+use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 use squall_api::autoscaling::v1::Scale;
-use squall_api::{manifest, patch};
+use squall_api::{Object, manifest, patch};
 use squall_client::files;
 use squall_platform::process;
 
@@ -15,6 +18,9 @@ use crate::failure::Failure;
 use crate::modify::{has_revisions, patch_locally, write_options};
 use crate::output::{Changes, warnings};
 use crate::selection::{self, Query, Selected};
+
+/// How many objects of a file are read while earlier ones are still being patched.
+const READ_AHEAD: usize = 8;
 
 /// Applies a patch to each object.
 pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
@@ -32,19 +38,29 @@ pub async fn run(context: &Context, args: PatchArgs) -> Result<(), Failure> {
         manifest::parse(&text).map_err(|problem| Failure::error(format!("unable to parse {text:?}: {problem}")))?;
     let mut failures = Vec::new();
     let query = Query { resource: &args.resource, files: Some(&args.files), ..Query::default() };
-    for selected in selection::select_required(context, query, "patch", &mut failures).await? {
-        if let Err(failure) = patch_one(context, &args, &changes, &selected, patch.clone()).await {
-            failures.push(failure);
-        }
+    let all = selection::select_required(context, query, "patch", &mut failures).await?;
+    let may_be_recorded =
+        args.subresource.is_none() && changes.dry_run != DryRun::Client && may_change_template(&patch);
+    let read = async |selected: &Selected| match may_be_recorded && has_revisions(selected.resource.kind) {
+        true => selected.live(context).await.map(Some),
+        false => Ok(None),
+    };
+    let ahead = if all.iter().all(|selected| selected.manifest().is_some()) { READ_AHEAD } else { 1 };
+    let mut objects = pin!(stream::iter(all.iter().map(read)).buffered(ahead).zip(stream::iter(&all)));
+    while let Some((live, selected)) = objects.next().await {
+        let patched = async { patch_one(context, &args, &changes, selected, live?, patch.clone()).await };
+        failures.extend(patched.await.err());
     }
     Failure::all(failures)
 }
 
+/// Patches one object. With its `live` state, a change of its template is recorded.
 async fn patch_one(
     context: &Context,
     args: &PatchArgs,
     changes: &Changes,
     selected: &Selected,
+    live: Option<Object>,
     mut patch: Value,
 ) -> Result<(), Failure> {
     let content_type = match args.patch_type {
@@ -60,15 +76,11 @@ async fn patch_one(
         None => "",
     });
     let is_scale = matches!(args.subresource, Some(Subresource::Scale));
-    let may_make_revision = has_revisions(resource.kind) && args.subresource.is_none() && may_change_template(&patch);
-    let (before, live) = match selected.manifest() {
-        Some(manifest) if changes.dry_run == DryRun::Client => (manifest.clone(), None),
-        _ if is_scale => (scale_json(&context.client.scale(&resource).await?), None),
-        Some(manifest) if !may_make_revision => (manifest.clone(), None),
-        manifest => {
-            let live = selected.live(context).await?;
-            (manifest.cloned().unwrap_or_else(|| live.to_json()), Some(live))
-        }
+    let before = match (selected.manifest(), &live) {
+        (Some(manifest), _) if changes.dry_run == DryRun::Client || !is_scale => manifest.clone(),
+        _ if is_scale => scale_json(&context.client.scale(&resource).await?),
+        (_, Some(live)) => live.to_json(),
+        (_, None) => selected.live(context).await?.to_json(),
     };
     let outcome = |after: &Value| if *after == before { "patched (no change)" } else { "patched" };
     if changes.dry_run == DryRun::Client {
@@ -77,7 +89,7 @@ async fn patch_one(
     }
     let mut is_unrecorded = false;
     // A patch that fails here gets its error from the server.
-    if let Some(live) = live.filter(|_| may_make_revision)
+    if let Some(live) = live
         && let Ok(result) = patch_locally(resource.kind, live.to_json(), content_type, &patch)
         && makes_revision(&live, &result)
     {
