@@ -116,6 +116,8 @@ def accidents(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
         or (step.command.startswith("create service ") and step.is_set("save-config"))
         or (has_variables and re.search(errors, theirs.stderr))
         or (step.is_set("all-namespaces") and step.value("filename") and theirs.code != 0)
+        or (step.command == "wait" and step.value("filename") == "-" and step.value("for") == "create")
+        or (step.command.startswith("rollout ") and re.search(r'no kind "\w+List" is registered', theirs.stderr))
         or (ours.stdout and "couldn't find any field" in theirs.stderr and is_table(step))
         or (theirs.code == 0 and "no last-applied-configuration annotation" in ours.stderr)
     )
