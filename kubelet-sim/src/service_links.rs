@@ -31,7 +31,7 @@ struct Log {
 
 type Entry = (String, Option<Arc<Service>>);
 
-/// The Services that a container is told about. The default has none.
+/// The Services for which a container gets environment variables. The default has none.
 #[derive(Clone, Default)]
 pub struct ServiceLinks {
     own: Log,
