@@ -6,7 +6,7 @@ use std::num::NonZero;
 use std::pin::pin;
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{Context, ensure};
 use futures_util::{StreamExt, stream};
 use squall_lab::series::Shard;
 use squall_platform::time::Instant;
@@ -149,12 +149,14 @@ impl Sweeper {
         Ok(())
     }
 
-    /// Makes a map of one cell, and also returns the whole run of that cell.
+    /// Makes a map of one cell, and also returns the whole run of that cell, whose directory outlives the sweep's.
     pub async fn fill_one(&self, map: &mut Map, update: usize, strikes: Vec<Strike>) -> anyhow::Result<CellRun> {
         let run = self.run_cell(update, self.stages(update, &strikes), self.capacity.admit().await).await?;
         map.add(update, strikes, run.finding.clone());
         self.measure_usual_losses(map).await;
-        Ok(run)
+        let dir = tempfile::tempdir().context("creating a temporary directory")?;
+        std::fs::rename(&run.dir, &dir).context("keeping the files of the cell")?;
+        Ok(CellRun { dir, ..run })
     }
 
     /// Returns the cells before any sample is drawn, and records the size of the whole sweep.

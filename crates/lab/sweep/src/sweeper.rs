@@ -284,7 +284,8 @@ impl Sweeper {
         let stages = stages.map(|scenario| Stage { scenario, files: Vec::new() });
         let mut repeats = 0..MAX_REPEATS;
         loop {
-            let dir = tempfile::tempdir().context("creating a temporary directory")?;
+            // An abandoned simulator may still write here, until `close` has waited for it. Its files then go with the parent.
+            let dir = tempfile::tempdir_in(&self.options.dir).context("creating a temporary directory")?;
             let options = RunOptions { dir: dir.path().to_owned(), ..options.clone() };
             let record = match options.backend {
                 Backend::Processes => runner::run(&stages[1].scenario, &options, Observer::for_notes(|_| {})).await?,
