@@ -63,7 +63,10 @@ class Cluster(Programs):
 
     def objects(self) -> dict[str, Json]:
         """Return the objects by kind, namespace and name, without those that every cluster has."""
-        own = "labelSelector=!kubernetes.io/bootstrapping&fieldSelector=metadata.name!=kubernetes"
+        # The apiserver restores these soon after a deletion.
+        restored = ("kubernetes", "system-cluster-critical", "system-node-critical")
+        names = ",".join(f"metadata.name!={name}" for name in restored)
+        own = f"labelSelector=!kubernetes.io/bootstrapping&fieldSelector={names}"
         lists = {
             name: self.call("GET", f"{kind.path()}?{own}{',metadata.namespace!=kube-system' * kind.is_namespaced}")
             for name, kind in KINDS.items()
