@@ -36,19 +36,19 @@ pub struct Chart<'a> {
     arm: &'a ArmRecord,
     points: Vec<Point>,
     marks: Vec<Mark>,
-    versions: Vec<String>,
+    versions: &'a [String],
     /// The largest number of pods.
     max_pods: usize,
 }
 
 impl<'a> Chart<'a> {
-    /// Collects the data of one arm.
-    pub fn new(record: &'a Record, arm: &'a ArmRecord) -> Self {
+    /// Collects the data of one arm, given the [`versions`] of all arms.
+    pub fn new(record: &'a Record, arm: &'a ArmRecord, versions: &'a [String]) -> Self {
         let Timeline { points, marks } = record.timeline(arm.namespace());
         let ready = points.iter().map(|point| point.ready.values().sum::<usize>());
         let available = points.iter().map(|point| usize::try_from(point.available).unwrap_or(0));
         let max_pods = ready.chain(available).max().unwrap_or(0).max(1);
-        Self { record, arm, points, marks, versions: versions(record), max_pods }
+        Self { record, arm, points, marks, versions, max_pods }
     }
 
     /// Draws the chart as SVG.

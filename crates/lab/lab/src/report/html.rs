@@ -140,8 +140,9 @@ pub fn section(record: &Record) -> String {
             @for difference in &record.differences { p { b { "Known difference: " } (prose(difference)) } }
             @let comparison = side_by_side(&updates(record));
             @if !comparison.is_empty() { pre { (comparison.join("\n")) } }
-            div.arms { @for arm in &record.arms { (arm_section(record, arm)) } }
-            (legend(record))
+            @let versions = chart::versions(record);
+            div.arms { @for arm in &record.arms { (arm_section(record, arm, &versions)) } }
+            (legend(&versions))
             (faults(record))
             (logs(record))
             (checks(verdict, journal))
@@ -151,13 +152,13 @@ pub fn section(record: &Record) -> String {
     section.into_string()
 }
 
-fn arm_section(record: &Record, arm: &ArmRecord) -> Markup {
+fn arm_section(record: &Record, arm: &ArmRecord, versions: &[String]) -> Markup {
     let requests = &arm.requests;
     let succeeded: usize = requests.succeeded.values().sum();
     html! {
         article {
             h2 { (arm.name) }
-            (Chart::new(record, arm).draw())
+            (Chart::new(record, arm, versions).draw())
             @if let Some(stopped) = &arm.stopped { p.no { "stopped: " (stopped) } }
             ul.expected {
                 @for expected in &arm.expected {
@@ -186,8 +187,7 @@ fn arm_section(record: &Record, arm: &ArmRecord) -> Markup {
     }
 }
 
-fn legend(record: &Record) -> Markup {
-    let versions = chart::versions(record);
+fn legend(versions: &[String]) -> Markup {
     html! {
         p.legend {
             @for (index, version) in versions.iter().enumerate() {
