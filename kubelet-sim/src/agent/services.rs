@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use squall_api::Kind;
-use squall_api::core::v1::Service;
+use squall_api::core::v1::{Service, ServiceSpec, ServiceStatus};
 use squall_api::discovery::v1::EndpointSlice;
 use squall_api::event_record::{EventRecord, EventType};
 use squall_client::events::Recorder;
-use squall_client::{Cache, Client, Error, Selection};
+use squall_client::{Cache, Change, Client, Error, Selection};
 use squall_proto::squall::cri::v1 as cri;
 use squall_server::Timing;
 use tokio::time::Instant;
@@ -66,9 +66,11 @@ pub async fn follow(
     let slices = Cache::<EndpointSlice>::new();
     let changed = &bound_pods.changed;
     let sources = RouteSources { services, slices: &slices, bound_pods, nodes, recorder, delays };
-    let service_changed = |change| {
+    let service_changed = |change: Change<Service>| {
+        if change.old.as_deref().map(routed_parts) != change.new.as_deref().map(routed_parts) {
+            changed.notify_one();
+        }
         bound_pods.service_logs.record(change);
-        changed.notify_one();
     };
     let routing = async {
         tokio::select! {
@@ -80,6 +82,11 @@ pub async fn follow(
         error = services.follow(client.clone(), Selection::all(Kind::Service), service_changed) => error,
         error = routing => error,
     }
+}
+
+/// Returns the parts of a Service that the table depends on.
+fn routed_parts(service: &Service) -> (&str, &ServiceSpec, &ServiceStatus) {
+    (&service.metadata.uid, &service.spec, &service.status)
 }
 
 /// The inputs of the routing table.
