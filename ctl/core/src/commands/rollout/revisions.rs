@@ -70,7 +70,9 @@ async fn deployment_revisions(context: &Context, deployment: &Deployment) -> Res
 
 async fn controller_revisions(context: &Context, workload: &SchemaDefinedObject) -> Result<Vec<Revision>, Failure> {
     let collection = ResourceRef::collection(ControllerRevision::kind(), &workload.metadata.namespace);
-    let (_, all) = context.client.list(&collection, "", "", "").await?;
+    let selector = workload.at("spec.selector").and_then(|it| serde_json::from_value(it.clone()).ok());
+    let selector = Selector::from_label_selector(selector.as_ref()).unwrap_or_default();
+    let (_, all) = context.client.list(&collection, &selector.to_string(), "", "").await?;
     let mut revisions = Vec::new();
     for object in all {
         if meta::controller_of(object.meta()).is_none_or(|owner| owner.uid != workload.metadata.uid) {
