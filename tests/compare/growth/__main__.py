@@ -24,6 +24,8 @@ FLOOR = Cost(cpu_seconds=0.02, peak_mib=32)
 PODS_PER_NODE = 50
 # After these commands, the servers still have work to do.
 WRITING = re.compile(r"squall (apply (-f|--server-side)|label|patch|set|drain|fault (unready|heal)|scale|delete|ui)")
+# These commands delete pods, and the servers are idle during the grace period.
+DELETING_PODS = re.compile(r"squall (set|drain|scale|delete)")
 
 
 def main() -> int:
@@ -130,6 +132,8 @@ def perform(cluster: Cluster, step: str, costs: Costs, ui: ExitStack) -> None:
     if step == steps.CREATE:
         cluster.run(steps.AWAIT)
     if WRITING.match(step):
+        cluster.rest()
+    while DELETING_PODS.match(step) and cluster.has_terminating_pods():
         cluster.rest()
 
 

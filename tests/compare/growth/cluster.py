@@ -111,6 +111,11 @@ class Cluster:
         message = "the servers did not come to rest"
         raise StepError(message)
 
+    def has_terminating_pods(self) -> bool:
+        """Return whether a pod is being deleted."""
+        self.run("squall get pods -A")
+        return "Terminating" in (self.directory / "output").read_text()
+
     def open_ui(self, stack: contextlib.ExitStack) -> None:
         """Start the web UI as a further server, load its page, and read its updates until `stack` is closed."""
         if "ui" in self._servers:
