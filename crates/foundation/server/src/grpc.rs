@@ -7,7 +7,7 @@ use std::path::Path;
 use std::pin::pin;
 
 use futures_util::future::BoxFuture;
-use futures_util::{FutureExt, Stream, StreamExt, stream};
+use futures_util::{FutureExt, Stream, StreamExt, TryFutureExt, stream};
 use hyper::body::Incoming;
 use hyper::server::conn::http2;
 use hyper::service::service_fn;
@@ -19,6 +19,7 @@ use tonic::transport::server::Connected;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tower::{BoxError, ServiceExt};
 
+use crate::coalescing::Coalescing;
 use crate::direct;
 use crate::identity::{Caller, Connection};
 use crate::links::LinkStream;
@@ -50,15 +51,16 @@ where
         endpoint,
         Box::new(move |uri| {
             let connecting = connect(uri);
-            Box::pin(async move { connecting.await.map(transport::boxed).map_err(Into::into) })
+            Box::pin(async move { connecting.await.map(|stream| Box::new(stream) as _).map_err(Into::into) })
         }),
     )
 }
 
-type Connector = Box<dyn Fn(Uri) -> BoxFuture<'static, Result<Io, BoxError>> + Send>;
+type Connector = Box<dyn Fn(Uri) -> BoxFuture<'static, Result<Box<dyn Duplex>, BoxError>> + Send>;
 
 /// The part of [`channel`] that is not generic, so that tonic's client is compiled once.
 fn boxed_channel(endpoint: Endpoint, connect: Connector) -> Channel {
+    let connect = move |uri| connect(uri).map_ok(|stream| transport::boxed(Coalescing::new(stream, true)));
     endpoint.executor(Executor).connect_with_connector_lazy(tower::service_fn(connect))
 }
 

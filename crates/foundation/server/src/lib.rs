@@ -6,6 +6,7 @@
 
 pub mod announcement;
 pub mod batch;
+mod coalescing;
 pub mod direct;
 pub mod faults;
 pub mod files;

@@ -19,6 +19,7 @@ use tonic::transport::server::Connected;
 
 use super::Caller;
 use super::slots::{Closed, Limits, Slot, Slots};
+use crate::coalescing::Coalescing;
 use crate::links::LinkStream;
 use crate::listener::ACCEPT_RETRY_DELAY;
 
@@ -35,7 +36,7 @@ const EVICTED_HANDSHAKES: usize = 64;
 
 /// An encrypted connection and its caller.
 pub struct Connection {
-    stream: FirstRequestTimeout<TlsStream<LinkStream>>,
+    stream: FirstRequestTimeout<Coalescing<TlsStream<LinkStream>>>,
     permit: Permit,
 }
 
@@ -119,7 +120,8 @@ async fn perform_handshake(acceptor: TlsAcceptor, stream: LinkStream, slots: Slo
             .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the certificate names no user"))?,
     };
     let permit = Permit::acquire(slots, caller).ok_or_else(|| io::Error::other("too many connections"))?;
-    Ok(Connection { stream: FirstRequestTimeout::new(stream), permit })
+    let is_http2 = session.alpn_protocol() == Some(b"h2");
+    Ok(Connection { stream: FirstRequestTimeout::new(Coalescing::new(stream, is_http2)), permit })
 }
 
 impl Permit {
