@@ -28,7 +28,7 @@ const CONDITIONS: [(&str, &str, &str); 5] = [
 
 /// Returns the conditions of a namespace with the `remaining` objects. An unchanged condition keeps its last transition
 /// time.
-pub fn conditions(before: &[NamespaceCondition], remaining: &[Object], now: Timestamp) -> Vec<NamespaceCondition> {
+pub fn conditions(before: &[NamespaceCondition], remaining: &[&Object], now: Timestamp) -> Vec<NamespaceCondition> {
     let resources = tally(remaining.iter().map(|object| {
         let info = object.kind().info();
         format!("{}.{}", info.plural, info.group)
@@ -90,7 +90,7 @@ mod tests {
         let mut guarded = ConfigMap::default();
         guarded.metadata.finalizers = vec!["example.com/audit".to_owned()];
         let remaining = [guarded.clone().into(), Deployment::default().into(), guarded.into()];
-        let found = conditions(&[], &remaining, at(1));
+        let found = conditions(&[], &Vec::from_iter(&remaining), at(1));
         assert_eq!(
             texts(&found)[3..],
             [
@@ -105,7 +105,7 @@ mod tests {
                 ),
             ]
         );
-        let later = conditions(&found, &remaining[1..2], at(9));
+        let later = conditions(&found, &[&remaining[1]], at(9));
         let times: Vec<i64> = later.iter().map(|condition| condition.last_transition_time.seconds).collect();
         assert_eq!(times, [1, 1, 1, 9, 9]);
         assert_eq!(texts(&later)[4], ("False", "All content-preserving finalizers finished"));

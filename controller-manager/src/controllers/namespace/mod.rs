@@ -18,6 +18,8 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 /// finalizer in `spec.finalizers`.
 const LEGACY_FINALIZER: &str = "squall.dev/namespace-content";
 const RETRY_INTERVAL: Duration = Duration::from_millis(200);
+/// Each look at a namespace costs in proportion to its objects, so a large namespace is looked at less often.
+const RETRY_INTERVAL_PER_OBJECT: Duration = Duration::from_micros(200);
 
 /// Deletes the contents of terminating namespaces.
 pub struct NamespaceController;
@@ -110,8 +112,8 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
 
 /// Deletes the namespace's contents, and reports the objects that are still terminating.
 fn delete_content(observed: &Observed, now: Timestamp) -> Plan {
-    let (terminating, active): (Vec<Object>, Vec<Object>) =
-        observed.content.iter().cloned().partition(|object| object.meta().deletion_timestamp.is_some());
+    let (terminating, active): (Vec<&Object>, Vec<&Object>) =
+        observed.content.iter().partition(|object| object.meta().deletion_timestamp.is_some());
     // As in Kubernetes, delete pods first, so that no running pod loses an object that it depends on.
     let is_pod = |object: &Object| object.kind() == Kind::Pod;
     let has_pods = observed.content.iter().any(is_pod);
@@ -133,7 +135,8 @@ fn delete_content(observed: &Observed, now: Timestamp) -> Plan {
             actions.push(Action::UpdateStatus(Box::new(changed.into())));
         }
     }
-    Plan { requeue_after: Some(RETRY_INTERVAL), ..Plan::of(actions) }
+    let interval = RETRY_INTERVAL_PER_OBJECT.saturating_mul(observed.content.len().try_into().unwrap_or(u32::MAX));
+    Plan { requeue_after: Some(interval.max(RETRY_INTERVAL)), ..Plan::of(actions) }
 }
 
 #[cfg(test)]
