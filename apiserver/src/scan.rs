@@ -105,6 +105,9 @@ const METADATA: u32 = 1;
 /// The field number of a custom object's stored version.
 const VERSION: u32 = 3;
 const LABELS: u32 = 11;
+/// The path of `spec.selector` in a PodDisruptionBudget.
+const BUDGET_SELECTOR: [u32; 2] = [2, 2];
+const MATCH_LABELS: u32 = 1;
 const MAP_KEY: u32 = 1;
 const MAP_VALUE: u32 = 2;
 
@@ -123,10 +126,31 @@ pub fn labels(value: &[u8]) -> Result<Labels, Error> {
 }
 
 /// Calls `visit` with each label of a stored object.
-pub fn for_each_label<'a>(value: &'a [u8], mut visit: impl FnMut(&'a str, &'a str)) -> Result<(), Error> {
-    let Some(metadata) = last_field(value, METADATA)? else { return Ok(()) };
-    for_each_field(metadata, |number, entry| {
-        if number == LABELS {
+pub fn for_each_label<'a>(value: &'a [u8], visit: impl FnMut(&'a str, &'a str)) -> Result<(), Error> {
+    for_each_entry(value, &[METADATA], LABELS, visit)
+}
+
+/// Returns whether `labels` has all the `matchLabels` of a stored PodDisruptionBudget.
+pub fn has_budget_labels(value: &[u8], labels: &Labels) -> Result<bool, Error> {
+    let mut has_all = true;
+    for_each_entry(value, &BUDGET_SELECTOR, MATCH_LABELS, |key, value| {
+        has_all &= labels.get(key).is_some_and(|found| found == value);
+    })?;
+    Ok(has_all)
+}
+
+/// Calls `visit` with each entry of the field `map`, in the message at a path of field numbers.
+fn for_each_entry<'a>(
+    mut message: &'a [u8],
+    path: &[u32],
+    map: u32,
+    mut visit: impl FnMut(&'a str, &'a str),
+) -> Result<(), Error> {
+    for number in path {
+        message = last_field(message, *number)?.unwrap_or_default();
+    }
+    for_each_field(message, |number, entry| {
+        if number == map {
             let half = |number| last_field(entry, number).and_then(|half| text(half.unwrap_or_default()));
             visit(half(MAP_KEY)?, half(MAP_VALUE)?);
         }
@@ -178,6 +202,23 @@ fn decode_error(error: impl std::fmt::Display) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn budget_needs_all_of_its_labels() {
+        let labels =
+            Labels::from([("app", "web"), ("tier", "")].map(|(key, value)| (key.to_owned(), value.to_owned())));
+        for (selector, expected) in [
+            (r#"{"matchLabels": {"app": "web", "tier": ""}}"#, true),
+            (r#"{"matchLabels": {"app": "db", "tier": ""}}"#, false),
+            (r#"{"matchLabels": {"app": "web", "zone": ""}}"#, false),
+            (r#"{"matchExpressions": [{"key": "app", "operator": "Exists"}]}"#, true),
+            ("null", true),
+        ] {
+            let json = format!(r#"{{"metadata": {{"labels": {{"own": "x"}}}}, "spec": {{"selector": {selector}}}}}"#);
+            let budget = squall_api::Object::from_json(Kind::PodDisruptionBudget, json.parse().unwrap()).unwrap();
+            assert_eq!(has_budget_labels(&budget.encode(), &labels).unwrap(), expected, "{selector}");
+        }
+    }
     use serde_json::{Value, json};
     use squall_api::Object;
     use squall_api::decode::{FieldValidation, from_json};

@@ -15,9 +15,9 @@ use super::delete::is_gone;
 use super::write::{Reply, require_existing};
 use super::{Registry, decode_stored};
 use crate::admission::{self, DeleteOptions};
-use crate::keys;
 use crate::request::{ResourceRef, WriteOptions};
 use crate::store::State;
+use crate::{keys, scan};
 
 const CONDITION_TYPE: &str = "DisruptionTarget";
 const CONDITION_REASON: &str = "EvictionByEvictionAPI";
@@ -82,6 +82,9 @@ fn charged_budget(pod: &Pod, context: &DecisionContext) -> Result<Option<(Object
 fn budget_of(pod: &Pod, state: &State) -> Result<Option<PodDisruptionBudget>, Error> {
     let mut covering = Vec::new();
     for (_, entry) in state.range(&keys::collection(Kind::PodDisruptionBudget, &pod.metadata.namespace)) {
+        if !scan::has_budget_labels(&entry.value, &pod.metadata.labels)? {
+            continue;
+        }
         let budget = PodDisruptionBudget::try_from(decode_stored(Kind::PodDisruptionBudget, entry)?);
         covering.extend(budget.ok().filter(|budget| is_for(budget, pod)));
     }
