@@ -157,6 +157,10 @@ impl Registry {
 
     /// Returns the default PriorityClass. If there are several, the one with the lowest value wins.
     fn default_priority(&self) -> Result<Option<SchemaDefinedObject>, Error> {
+        // Most clusters have none, and every new pod asks.
+        if !self.parsed::<bool>(PRIORITIES, "globalDefault")?.values().any(|is_default| *is_default) {
+            return Ok(None);
+        }
         let classes = list_schema_defined(&self.member().view().state(), PRIORITIES, "")?;
         Ok(classes.into_iter().filter(is_default).min_by_key(|class| class.at("value").and_then(Value::as_i64)))
     }

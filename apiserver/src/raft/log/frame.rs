@@ -12,11 +12,14 @@ pub const HEADER_LEN: usize = 4 + 4 + 4 + 8;
 
 /// Appends a frame.
 pub fn write(number: u64, body: &[u8], out: &mut Vec<u8>) {
-    out.extend(MAGIC);
-    out.extend(u32::try_from(body.len()).unwrap_or(u32::MAX).to_le_bytes());
-    out.extend(checksum(number, body).to_le_bytes());
-    out.extend(number.to_le_bytes());
+    out.extend(header(number, body));
     out.extend(body);
+}
+
+/// Returns the header of a frame.
+pub fn header(number: u64, body: &[u8]) -> Vec<u8> {
+    let len = u32::try_from(body.len()).unwrap_or(u32::MAX);
+    [&MAGIC[..], &len.to_le_bytes(), &checksum(number, body).to_le_bytes(), &number.to_le_bytes()].concat()
 }
 
 fn checksum(number: u64, body: &[u8]) -> u32 {

@@ -24,10 +24,10 @@ impl Default for LogLimits {
     fn default() -> Self {
         Self {
             segment_bytes: 16 << 20,
-            snapshot_bytes: 8 << 20,
+            snapshot_bytes: 16 << 20,
             retained_entries: 2_000,
             retained_bytes: 32 << 20,
-            cache_bytes: 16 << 20,
+            cache_bytes: 4 << 20,
             history_bytes: 4 << 20,
         }
     }

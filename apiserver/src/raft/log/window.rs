@@ -27,12 +27,11 @@ pub struct Location {
 }
 
 impl Location {
-    /// Returns the location of a record. `body` is the offset of the frame body in the segment, and `start` is the
-    /// offset of the record in that body.
-    pub fn new(segment: Arc<Path>, body_offset: u64, record: &[u8], start: usize) -> Self {
+    /// Returns the location of a record. It begins `start` bytes after the offset `base` of the segment.
+    pub fn new(segment: Arc<Path>, base: u64, record: &[u8], start: usize) -> Self {
         Self {
             segment,
-            offset: body_offset.saturating_add(start as u64),
+            offset: base.saturating_add(start as u64),
             len: record.len(),
             checksum: crc32fast::hash(record),
         }

@@ -114,11 +114,11 @@ struct Writer {
     fsync: Timer,
 }
 
-/// The body of the frame that is being built.
-#[derive(Default)]
-struct Body {
+/// The frame that is being built.
+struct Draft {
+    /// Room for the header, and the body.
     bytes: Vec<u8>,
-    /// The entries in the body, with their byte ranges.
+    /// The entries in the frame, with their byte ranges.
     entries: Vec<(LogId, Range<usize>)>,
     /// The spans of the traced writes in these entries.
     spans: Vec<Span>,
@@ -130,18 +130,18 @@ impl Writer {
         while receiver.recv_many(&mut jobs, QUEUE_CAPACITY).await > 0 {
             let mut waiting = jobs.drain(..).peekable();
             while waiting.peek().is_some() {
-                let mut body = Body::default();
+                let mut draft = Draft { bytes: vec![0; frame::HEADER_LEN], entries: Vec::new(), spans: Vec::new() };
                 let mut completions = Vec::new();
                 let mut result = Ok(());
-                while body.bytes.len() < MAX_FRAME_BYTES
+                while draft.bytes.len() < MAX_FRAME_BYTES
                     && let Some(job) = waiting.next()
                 {
-                    result = result.and_then(|()| self.add_records(job.records, &mut body));
+                    result = result.and_then(|()| self.add_records(job.records, &mut draft));
                     completions.push(job.done);
                 }
-                let result = result.and_then(|()| self.write_frame(&body));
+                let result = result.and_then(|()| self.write_frame(&mut draft));
                 DiskDelay::take().wait().await;
-                body.spans.clear();
+                draft.spans.clear();
                 let failed = result.is_err();
                 for done in completions {
                     done.report(
@@ -156,14 +156,14 @@ impl Writer {
         }
     }
 
-    fn add_records(&mut self, records: Vec<Record>, body: &mut Body) -> io::Result<()> {
+    fn add_records(&mut self, records: Vec<Record>, draft: &mut Draft) -> io::Result<()> {
         for record in records {
-            let start = body.bytes.len();
-            record.write(&mut body.bytes)?;
+            let start = draft.bytes.len();
+            record.write(&mut draft.bytes)?;
             match record {
                 Record::Append(entry) => {
-                    body.entries.push((entry.log_id, start..body.bytes.len()));
-                    body.spans.extend(start_entry_spans(Hop::Fsync, &entry.payload));
+                    draft.entries.push((entry.log_id, start..draft.bytes.len()));
+                    draft.spans.extend(start_entry_spans(Hop::Fsync, &entry.payload));
                     if let Some(segment) = self.segments.last_mut() {
                         segment.max_index = segment.max_index.max(Some(entry.log_id.index));
                     }
@@ -176,12 +176,13 @@ impl Writer {
         Ok(())
     }
 
-    fn write_frame(&mut self, body: &Body) -> io::Result<()> {
-        let mut bytes = Vec::with_capacity(body.bytes.len().saturating_add(frame::HEADER_LEN));
-        frame::write(self.next_frame, &body.bytes, &mut bytes);
+    fn write_frame(&mut self, draft: &mut Draft) -> io::Result<()> {
+        let (header, body) = draft.bytes.split_at_mut(frame::HEADER_LEN);
+        header.copy_from_slice(&frame::header(self.next_frame, body));
+        let bytes = &draft.bytes;
         self.next_frame = self.next_frame.saturating_add(1);
         let file = self.file.as_mut().ok_or_else(|| io::Error::other("no segment is open"))?;
-        file.write_all(&bytes)?;
+        file.write_all(bytes)?;
         let end = self.bytes.saturating_add(bytes.len() as u64);
         if end > self.reserved.max(self.segment_bytes / UNPREALLOCATED_DIVISOR)
             && bytes.len() as u64 <= PREALLOCATE_BYTES / 8
@@ -195,19 +196,20 @@ impl Writer {
         file.sync()?;
         self.fsync.observe(start.elapsed());
         self.mark.record(self.next_frame)?;
-        self.record_locations(body);
+        self.record_locations(draft);
         self.bytes = end;
         self.drop_purged()?;
         if self.bytes >= self.segment_bytes { self.start_segment() } else { Ok(()) }
     }
 
-    fn record_locations(&self, body: &Body) {
+    fn record_locations(&self, draft: &Draft) {
         let Some(segment) = self.segments.last() else { return };
-        let start = self.bytes.saturating_add(frame::HEADER_LEN as u64);
         let mut window = self.window.lock();
-        for (id, range) in &body.entries {
-            window
-                .set_location(*id, Location::new(segment.path.clone(), start, &body.bytes[range.clone()], range.start));
+        for (id, range) in &draft.entries {
+            window.set_location(
+                *id,
+                Location::new(segment.path.clone(), self.bytes, &draft.bytes[range.clone()], range.start),
+            );
         }
     }
 

@@ -14,6 +14,8 @@ use crate::frame::Damage;
 
 /// The minimum length that is worth compressing.
 const MIN_COMPRESS_LEN: usize = 128;
+/// The number of bytes that are compared at once.
+const BLOCK: usize = 32;
 /// The maximum length of a value. The store accepts no longer value.
 const MAX_VALUE_LEN: usize = 16 << 20;
 
@@ -37,10 +39,10 @@ pub struct Packed {
 impl Packed {
     /// Encodes `value` relative to `previous`, which is empty for a new key.
     pub fn of(value: &[u8], previous: &[u8]) -> Self {
-        let prefix = zip(value, previous).take_while(|(new, old)| new == old).count();
+        let prefix = common_prefix(value, previous);
         let value = value.get(prefix..).unwrap_or_default();
         let previous = previous.get(prefix..).unwrap_or_default();
-        let suffix = zip(value.iter().rev(), previous.iter().rev()).take_while(|(new, old)| new == old).count();
+        let suffix = common_suffix(value, previous);
         let middle = without_end(value, suffix);
         let dictionary = without_end(previous, suffix);
         let ends = |len: usize| u32::try_from(len).unwrap_or(u32::MAX);
@@ -67,6 +69,22 @@ impl Packed {
             _ => Err(Damage(format!("invalid value length {len}"))),
         }
     }
+}
+
+fn common_prefix(one: &[u8], other: &[u8]) -> usize {
+    let whole = count_equal(one.as_chunks::<BLOCK>().0, other.as_chunks::<BLOCK>().0).saturating_mul(BLOCK);
+    whole.saturating_add(count_equal(one.iter().skip(whole), other.iter().skip(whole)))
+}
+
+fn common_suffix(one: &[u8], other: &[u8]) -> usize {
+    let [blocks, others] = [one, other].map(|bytes| bytes.as_rchunks::<BLOCK>().1.iter().rev());
+    let whole = count_equal(blocks, others).saturating_mul(BLOCK);
+    whole.saturating_add(count_equal(one.iter().rev().skip(whole), other.iter().rev().skip(whole)))
+}
+
+/// Returns the number of equal items before the first difference.
+fn count_equal<I: IntoIterator<Item: PartialEq>>(one: I, other: I) -> usize {
+    zip(one, other).take_while(|(one, other)| one == other).count()
 }
 
 /// Compresses bytes. Returns `None` if that does not make them shorter.
