@@ -9,7 +9,6 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use prost_types::Any;
 use squall_api::{Error, Kind, Object};
 use squall_server::faults::mutants::Mutant;
 use squall_server::recovery;
@@ -21,7 +20,6 @@ use super::freshness::Freshness;
 use super::ownership::has_same_owners;
 use super::quota::Charges;
 use super::service::Claims;
-use super::stored::with_revision;
 use super::transaction::{TransactionDraft, compare_revision, put, removal, revision_of, with_resource_version};
 use super::{Registry, decode_stored, fence};
 use crate::request::{ResourceRef, WriteOptions};
@@ -98,14 +96,6 @@ pub(super) struct ChangeOutcome {
     /// The object as the change stored it, or as it was before its removal.
     pub(super) object: Object,
     pub(super) effect: Effect,
-    /// The object with its resource version, if it has been encoded already.
-    pub(super) encoded: Option<Any>,
-}
-
-impl ChangeOutcome {
-    pub(super) const fn new(object: Object, effect: Effect) -> Self {
-        Self { object, effect, encoded: None }
-    }
 }
 
 /// What a change has done to its object, or would do without `dry_run`.
@@ -188,7 +178,7 @@ impl Registry {
                     }
                 }
                 _ if !is_confirmed => self.confirm().await?,
-                Ok(Prepared::Unchanged(old)) => return Ok(ChangeOutcome::new(*old, Effect::Unchanged)),
+                Ok(Prepared::Unchanged(old)) => return Ok(ChangeOutcome { object: *old, effect: Effect::Unchanged }),
                 Ok(Prepared::NameTaken) if resource.name.is_empty() && collisions < MAX_NAME_COLLISIONS => {
                     collisions = collisions.saturating_add(1);
                 }
@@ -318,7 +308,7 @@ impl Registry {
             draft.writes.push(put(&key, written));
         }
         charges.add_to(&mut draft)?;
-        let outcome = ChangeOutcome::new(new, effect);
+        let outcome = ChangeOutcome { object: new, effect };
         Ok(Prepared::Ready(Box::new(PreparedWrite { key, read_at, outcome, draft, _charges: charges })))
     }
 
@@ -350,8 +340,7 @@ impl Registry {
             Some(change) if !is_own(&change) => self.outcome_of(request.resource, &change).map(Some),
             None if request.options.is_repeatable => Err(reply_lost_error()),
             Some(_) | None => {
-                let encoded = value.map(|value| with_revision(outcome.object.kind(), &value, revision));
-                Ok(Some(ChangeOutcome { object: with_resource_version(outcome.object, revision), encoded, ..outcome }))
+                Ok(Some(ChangeOutcome { object: with_resource_version(outcome.object, revision), ..outcome }))
             }
         }
     }

@@ -121,7 +121,7 @@ impl Registry {
         };
         let schema = self.schema_in(&self.member().view().state(), resource.kind, resource.version.as_ref());
         let object = decode(ExpectedKind { kind: resource.kind, version: schema.as_ref() }, value, change.revision)?;
-        Ok(ChangeOutcome::new(object, effect))
+        Ok(ChangeOutcome { object, effect })
     }
 }
 

@@ -28,8 +28,7 @@ pub fn stored_to_any<'a>(expected: impl Into<ExpectedKind<'a>>, value: &[u8], re
     with_revision(expected.kind, value, revision)
 }
 
-/// Like [`stored_to_any`], for an object that needs no defaults and no conversion.
-pub(super) fn with_revision(kind: Kind, value: &[u8], revision: Revision) -> Any {
+fn with_revision(kind: Kind, value: &[u8], revision: Revision) -> Any {
     let text = revision.to_string();
     let inner = text.len().saturating_add(2);
     let mut bytes = Vec::with_capacity(encoded_any_len(value, revision));

@@ -39,8 +39,7 @@ pub struct Reply {
 impl Reply {
     pub(super) fn new(outcome: &ChangeOutcome, warnings: Vec<String>) -> Self {
         let is_unchanged = outcome.effect == Effect::Unchanged;
-        let object = outcome.encoded.clone().unwrap_or_else(|| outcome.object.to_any());
-        Self { object, warnings, deleted: false, created: false, is_unchanged }
+        Self { object: outcome.object.to_any(), warnings, deleted: false, created: false, is_unchanged }
     }
 }
 
