@@ -202,23 +202,6 @@ fn decode_error(error: impl std::fmt::Display) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn budget_needs_all_of_its_labels() {
-        let labels =
-            Labels::from([("app", "web"), ("tier", "")].map(|(key, value)| (key.to_owned(), value.to_owned())));
-        for (selector, expected) in [
-            (r#"{"matchLabels": {"app": "web", "tier": ""}}"#, true),
-            (r#"{"matchLabels": {"app": "db", "tier": ""}}"#, false),
-            (r#"{"matchLabels": {"app": "web", "zone": ""}}"#, false),
-            (r#"{"matchExpressions": [{"key": "app", "operator": "Exists"}]}"#, true),
-            ("null", true),
-        ] {
-            let json = format!(r#"{{"metadata": {{"labels": {{"own": "x"}}}}, "spec": {{"selector": {selector}}}}}"#);
-            let budget = squall_api::Object::from_json(Kind::PodDisruptionBudget, json.parse().unwrap()).unwrap();
-            assert_eq!(has_budget_labels(&budget.encode(), &labels).unwrap(), expected, "{selector}");
-        }
-    }
     use serde_json::{Value, json};
     use squall_api::Object;
     use squall_api::decode::{FieldValidation, from_json};
@@ -263,5 +246,22 @@ mod tests {
         }
         assert!(labels(&[METADATA as u8 * 8 + 2, 9, 0]).is_err());
         assert!(labels(&[0xff; 12]).is_err());
+    }
+
+    #[test]
+    fn budget_needs_all_of_its_labels() {
+        let labels =
+            Labels::from([("app", "web"), ("tier", "")].map(|(key, value)| (key.to_owned(), value.to_owned())));
+        for (selector, expected) in [
+            (r#"{"matchLabels": {"app": "web", "tier": ""}}"#, true),
+            (r#"{"matchLabels": {"app": "db", "tier": ""}}"#, false),
+            (r#"{"matchLabels": {"app": "web", "zone": ""}}"#, false),
+            (r#"{"matchExpressions": [{"key": "app", "operator": "Exists"}]}"#, true),
+            ("null", true),
+        ] {
+            let json = format!(r#"{{"metadata": {{"labels": {{"own": "x"}}}}, "spec": {{"selector": {selector}}}}}"#);
+            let budget = Object::from_json(Kind::PodDisruptionBudget, json.parse().unwrap()).unwrap();
+            assert_eq!(has_budget_labels(&budget.encode(), &labels).unwrap(), expected, "{selector}");
+        }
     }
 }
