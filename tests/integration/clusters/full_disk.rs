@@ -53,6 +53,20 @@ async fn member_with_full_disk_stops_and_rejoins() {
 }
 
 #[tokio::test]
+async fn healing_restarts_a_member_that_meets_its_full_disk_meanwhile() {
+    let (_scratch, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach --recovery squall --controller-managers 1 --nodes 1").await.unwrap();
+    for round in 0..10 {
+        ctl.succeed("fault full-disk apiserver-2").await.unwrap();
+        let write = format!("create configmap c{round}");
+        // The write may fail, if the member has taken it.
+        let (written, healed) = tokio::join!(ctl.run(&write), ctl.succeed("fault heal --all"));
+        written.and(healed).unwrap();
+    }
+    ctl.succeed("cluster down --delete").await.unwrap();
+}
+
+#[tokio::test]
 async fn advice_for_a_full_disk_is_to_free_space() {
     let (scratch, ctl) = Scratch::new().unwrap();
     let script = format!(

@@ -138,6 +138,22 @@ fn is_starting(entry: &Entry) -> bool {
 
 impl Ledger {
     pub(super) async fn heal(&mut self, cluster: &mut Cluster, selection: Selection<'_>) -> Vec<Healed> {
+        let has_fatal = self.log.open().iter().any(|entry| entry.mechanism == Mechanism::FatalToMembers);
+        let mut results = self.heal_once(cluster, selection).await;
+        // A member that has just met a fatal fault may exit while it is being healed.
+        if has_fatal && results.iter().any(|result| result.effect.is_err()) {
+            let repeated = self.heal_once(cluster, selection).await;
+            // What is still broken has failed again.
+            results.retain(|result| result.effect.is_ok() || repeated.is_empty());
+            for result in repeated {
+                let place = result_of(&mut results, &result.entry);
+                *place = result;
+            }
+        }
+        results
+    }
+
+    async fn heal_once(&mut self, cluster: &mut Cluster, selection: Selection<'_>) -> Vec<Healed> {
         let mut results = Vec::new();
         // Stopped and frozen members come first, because only a member that runs can end its other faults.
         for (entry, member) in self.revive(cluster, selection, &mut results).await {
