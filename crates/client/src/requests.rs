@@ -82,7 +82,8 @@ impl Client {
             let reply = self.call(request, Stub::get).await?;
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))
         };
-        self.observe(|| RequestInfo { verb: "GET", resource, query: Vec::new(), sent: None }, response).await
+        let info = self.describe(|| RequestInfo { verb: "GET", resource, query: Vec::new(), sent: None });
+        self.observe(info, response).await
     }
 
     /// Lists a collection. Returns the revision of the list and its objects. Long lists are fetched in pages, which are
@@ -153,16 +154,15 @@ impl Client {
     }
 
     async fn list_page(&self, resource: &ResourceRef, request: proto::ListRequest) -> Result<proto::ListReply, Error> {
-        let request_info = || {
+        let info = self.describe(|| {
             let query = vec![
                 ("fieldSelector", request.field_selector.clone()),
                 ("labelSelector", request.label_selector.clone()),
                 ("continue", request.continue_token.clone()),
             ];
             RequestInfo { verb: "GET", resource, query, sent: None }
-        };
-        let response = self.call(request.clone(), Stub::list);
-        self.observe(request_info, response).await
+        });
+        self.observe(info, self.call(request, Stub::list)).await
     }
 
     /// Creates an object, or (with the subresource "binding") binds a pod to a node.
@@ -177,14 +177,13 @@ impl Client {
             manifest: Some(manifest),
             options: Some(self.options(options)),
         };
-        let request_info = || RequestInfo {
+        let info = self.describe(|| RequestInfo {
             verb: "POST",
             resource,
             query: self.write_query(&request.options),
             sent: RequestBody::of(request.manifest.as_ref()),
-        };
-        let response = self.write(Write::Create(request.clone()));
-        self.observe(request_info, response).await
+        });
+        self.observe(info, self.write(Write::Create(request))).await
     }
 
     /// Creates events in a namespace, at most 256 at a time. Returns one error for each event that could not be
@@ -208,14 +207,13 @@ impl Client {
             manifest: Some(manifest),
             options: Some(self.options(options)),
         };
-        let request_info = || RequestInfo {
+        let info = self.describe(|| RequestInfo {
             verb: "PUT",
             resource,
             query: self.write_query(&request.options),
             sent: RequestBody::of(request.manifest.as_ref()),
-        };
-        let response = self.write(Write::Update(request.clone()));
-        self.observe(request_info, response).await
+        });
+        self.observe(info, self.write(Write::Update(request))).await
     }
 
     /// Applies a merge patch.
@@ -265,23 +263,22 @@ impl Client {
     }
 
     async fn send_patch(&self, resource: &ResourceRef, request: proto::PatchRequest) -> Result<Reply, Error> {
-        let request_info = || RequestInfo {
+        let info = self.describe(|| RequestInfo {
             verb: "PATCH",
             resource,
             query: self.write_query(&request.options),
             sent: Some(RequestBody::Text(String::from_utf8_lossy(&request.patch).into_owned())),
-        };
-        let response = self.write(Write::Patch(request.clone()));
-        self.observe(request_info, response).await
+        });
+        self.observe(info, self.write(Write::Patch(request))).await
     }
 
     /// Deletes an object. `params` holds the options; its `resource` is ignored.
     pub async fn delete(&self, resource: &ResourceRef, params: proto::DeleteRequest) -> Result<Reply, Error> {
         let options = self.options(params.options.clone().unwrap_or_default());
         let request = proto::DeleteRequest { resource: Some(resource.to_proto()), options: Some(options), ..params };
-        let query = self.write_query(&request.options);
-        let response = self.write(Write::Delete(request));
-        self.observe(|| RequestInfo { verb: "DELETE", resource, query, sent: None }, response).await
+        let query = || self.write_query(&request.options);
+        let info = self.describe(|| RequestInfo { verb: "DELETE", resource, query: query(), sent: None });
+        self.observe(info, self.write(Write::Delete(request))).await
     }
 
     /// Deletes the objects of a collection one by one.

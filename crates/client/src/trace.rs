@@ -39,26 +39,33 @@ impl ResponseObjects for proto::ListReply {
 }
 
 impl Client {
+    /// Returns the description of a request, if there is an observer.
+    pub(crate) fn describe<'a>(&self, info: impl FnOnce() -> RequestInfo<'a>) -> Option<RequestInfo<'a>> {
+        self.observer.is_some().then(info)
+    }
+
     /// Awaits a response and reports the request to the observer, if there is one.
-    pub(crate) async fn observe<'a, T: ResponseObjects>(
+    pub(crate) fn observe<T: ResponseObjects>(
         &self,
-        info: impl FnOnce() -> RequestInfo<'a>,
+        info: Option<RequestInfo<'_>>,
         response: impl Future<Output = Result<T, Error>>,
-    ) -> Result<T, Error> {
+    ) -> impl Future<Output = Result<T, Error>> {
+        // The future takes several kilobytes, which an `async fn` would add to the future of every caller.
         let response = Box::pin(response);
-        let Some(observer) = &self.observer else { return response.await };
-        let info = info();
-        let started = Instant::now();
-        let result = response.await;
-        observer(&Exchange {
-            verb: info.verb,
-            url: self.url(&info),
-            sent: info.sent,
-            received: result.as_ref().map_or(&[], ResponseObjects::objects),
-            error: result.as_ref().err(),
-            elapsed: started.elapsed(),
-        });
-        result
+        async move {
+            let (Some(observer), Some(info)) = (&self.observer, info) else { return response.await };
+            let started = Instant::now();
+            let result = response.await;
+            observer(&Exchange {
+                verb: info.verb,
+                url: self.url(&info),
+                sent: info.sent,
+                received: result.as_ref().map_or(&[], ResponseObjects::objects),
+                error: result.as_ref().err(),
+                elapsed: started.elapsed(),
+            });
+            result
+        }
     }
 
     /// Returns the URL of a request on the apiserver that responded or that will be tried next.
