@@ -1,41 +1,76 @@
 //! The encoding of the payloads of log entries: commands and membership changes. The same encoding is used on disk and
 //! between members.
 
+use std::fmt::{self, Display};
 use std::io;
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::Bytes;
 use prost::Message;
+use serde::{Deserialize, Serialize};
 use squall_proto::squall::raft::v1 as proto;
 
-use super::types::{Command, Payload};
+use super::types::Payload;
 use crate::store::{Compare, RequestId, Target, Transaction, Write};
 
 const BLANK: u8 = 0;
 const COMMAND: u8 = 1;
 const MEMBERSHIP: u8 = 2;
 
-fn invalid(what: impl std::fmt::Display) -> io::Error {
+/// A batch of transactions. It holds its whole payload, tag included, so that the disk and the network share the bytes.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Command(Bytes);
+
+impl Command {
+    /// Creates a command from encoded transactions.
+    pub fn new(content: &[u8]) -> Self {
+        Self([&[COMMAND], content].concat().into())
+    }
+
+    /// Returns the encoded transactions.
+    pub fn content(&self) -> Bytes {
+        self.0.slice(1..)
+    }
+
+    /// Returns the size of the content in bytes.
+    pub fn size(&self) -> usize {
+        self.0.len().saturating_sub(1)
+    }
+}
+
+impl fmt::Debug for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "Command({} bytes)", self.size())
+    }
+}
+
+impl Display for Command {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(self, f)
+    }
+}
+
+fn invalid(what: impl Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, what.to_string())
 }
 
 /// Encodes a payload: one tag byte, then the content.
 pub fn encode_payload(payload: &Payload) -> io::Result<Bytes> {
-    let (tag, content) = match payload {
-        Payload::Blank => (BLANK, Bytes::new()),
-        Payload::Normal(command) => (COMMAND, command.0.clone()),
-        Payload::Membership(membership) => (MEMBERSHIP, serde_json::to_vec(membership).map_err(invalid)?.into()),
-    };
-    let mut bytes = BytesMut::with_capacity(content.len().saturating_add(1));
-    bytes.put_u8(tag);
-    bytes.put(content);
-    Ok(bytes.freeze())
+    match payload {
+        Payload::Blank => Ok(Bytes::from_static(&[BLANK])),
+        Payload::Normal(command) => Ok(command.0.clone()),
+        Payload::Membership(membership) => {
+            let mut bytes = vec![MEMBERSHIP];
+            serde_json::to_writer(&mut bytes, membership).map_err(invalid)?;
+            Ok(bytes.into())
+        }
+    }
 }
 
 /// Decodes a payload. A command shares the memory of `bytes`.
 pub fn decode_payload(bytes: &Bytes) -> io::Result<Payload> {
     match bytes.first() {
         Some(&BLANK) => Ok(Payload::Blank),
-        Some(&COMMAND) => Ok(Payload::Normal(Command(bytes.slice(1..)))),
+        Some(&COMMAND) => Ok(Payload::Normal(Command(bytes.clone()))),
         Some(&MEMBERSHIP) => serde_json::from_slice(&bytes[1..]).map(Payload::Membership).map_err(invalid),
         other => Err(invalid(format!("unknown log entry tag {other:?}"))),
     }
@@ -43,13 +78,16 @@ pub fn decode_payload(bytes: &Bytes) -> io::Result<Payload> {
 
 /// Encodes transactions as a command.
 pub fn encode_command(transactions: Vec<Transaction>) -> Command {
-    let transactions = transactions.into_iter().map(to_proto).collect();
-    Command(proto::ProposeRequest { transactions }.encode_to_vec().into())
+    let request = proto::ProposeRequest { transactions: transactions.into_iter().map(to_proto).collect() };
+    let mut bytes = Vec::with_capacity(request.encoded_len().saturating_add(1));
+    bytes.push(COMMAND);
+    request.encode_raw(&mut bytes);
+    Command(bytes.into())
 }
 
 /// Decodes the transactions of a command. Values are copied, so that they do not keep the whole entry in memory.
 pub fn decode_command(command: &Command) -> io::Result<Vec<Transaction>> {
-    let request = proto::ProposeRequest::decode(command.0.clone()).map_err(invalid)?;
+    let request = proto::ProposeRequest::decode(command.content()).map_err(invalid)?;
     request.transactions.into_iter().map(from_proto).collect()
 }
 
@@ -122,6 +160,6 @@ mod tests {
         for bytes in [&[][..], &[9], &[MEMBERSHIP, b'x']] {
             assert!(decode_payload(&Bytes::copy_from_slice(bytes)).is_err());
         }
-        assert!(decode_command(&Command(Bytes::from_static(&[0xff]))).is_err());
+        assert!(decode_command(&Command::new(&[0xff])).is_err());
     }
 }

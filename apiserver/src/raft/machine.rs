@@ -147,8 +147,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
                 Payload::Blank => {}
                 Payload::Normal(_) => {
                     let command = commands.read(entry.log_id, entries.size_hint().0).await?;
-                    self.compaction.applied(command.0.len());
-                    batch.bytes = batch.bytes.saturating_add(command.0.len());
+                    self.compaction.applied(command.size());
+                    batch.bytes = batch.bytes.saturating_add(command.size());
                     let transactions = decode_command(&command)?;
                     let mut requests = self.view.requests();
                     for next in transactions {

@@ -129,7 +129,7 @@ impl Member {
     ) -> Result<(Vec<Outcome>, u64), ProposeError> {
         let spans = traced::start_spans(Hop::Commit, &transactions);
         let command = codec::encode_command(transactions);
-        let permit = self.acquire_write_permit(command.0.len(), deadline).await?;
+        let permit = self.acquire_write_permit(command.size(), deadline).await?;
         let raft = self.raft().clone();
         // Run the write in a separate task that holds the permit. If the caller is cancelled, the write stays in the
         // queues, so the permit must not be released yet.

@@ -1,11 +1,9 @@
 //! openraft's types with our parameters.
 
-use std::fmt::{self, Display};
-
-use bytes::Bytes;
 use openraft::impls::BasicNode;
 use serde::{Deserialize, Serialize};
 
+pub use super::codec::Command;
 use crate::store::Outcome;
 
 openraft::declare_raft_types!(
@@ -27,22 +25,6 @@ pub type LeaderId = openraft::alias::LeaderIdOf<TypeConfig>;
 pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type StoredMembership = openraft::alias::StoredMembershipOf<TypeConfig>;
 pub type SnapshotMeta = openraft::alias::SnapshotMetaOf<TypeConfig>;
-
-/// A batch of transactions. It is encoded once, and the same bytes go to the disk and to the network.
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Command(pub Bytes);
-
-impl fmt::Debug for Command {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Command({} bytes)", self.0.len())
-    }
-}
-
-impl Display for Command {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Debug::fmt(self, f)
-    }
-}
 
 /// The outcomes of a command's transactions, in order.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]

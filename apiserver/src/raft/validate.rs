@@ -61,7 +61,7 @@ pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Problem>
 
 /// Checks that a command can be applied, without copying the values that it writes.
 fn command(command: &Command) -> Result<(), Problem> {
-    let request = proto::ProposeRequest::decode(command.0.clone()).map_err(|error| error.to_string())?;
+    let request = proto::ProposeRequest::decode(command.content()).map_err(|error| error.to_string())?;
     for transaction in &request.transactions {
         ensure(transaction.request_id.len() == 16, "a request ID is not 16 bytes long")?;
         ensure(transaction.compares.iter().all(|compare| compare.target.is_some()), "a comparison has no target")?;
@@ -139,9 +139,9 @@ mod tests {
         assert_eq!(check_append(leader, Some(id(2, 7)), vec![blank(2, 8), blank(3, 9)]), Ok(()));
         let valid = Payload::Normal(encode_command(vec![]));
         assert_eq!(check_append(leader, Some(id(2, 7)), vec![Entry { log_id: id(3, 8), payload: valid }]), Ok(()));
-        let garbage = Payload::Normal(Command(Bytes::from_static(b"\xff\xff")));
+        let garbage = Payload::Normal(Command::new(b"\xff\xff"));
         let without_request_id = proto::ProposeRequest { transactions: vec![proto::Transaction::default()] };
-        let without_request_id = Payload::Normal(Command(without_request_id.encode_to_vec().into()));
+        let without_request_id = Payload::Normal(Command::new(&without_request_id.encode_to_vec()));
         for (vote, previous, entries) in [
             (vote_at(3, false), None, vec![]),
             (vote_at(u64::MAX, true), None, vec![]),

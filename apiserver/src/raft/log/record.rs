@@ -94,7 +94,7 @@ mod tests {
     #[test]
     fn records_round_trip() {
         let id = LogId { leader_id: LeaderId { term: 3, node_id: 1 }, index: 9 };
-        let payload = Payload::Normal(Command(Bytes::from_static(b"command")));
+        let payload = Payload::Normal(Command::new(b"command"));
         let records = [
             Record::Append(Entry { log_id: id, payload }),
             Record::Vote(Vote { leader_id: id.leader_id, committed: true }),

@@ -205,7 +205,7 @@ mod tests {
 
     fn append(index: u64) -> Vec<u8> {
         let log_id = LogId::new(LeaderId { term: 1, node_id: 1 }, index);
-        let command = crate::raft::types::Command(Bytes::from(vec![7; 40]));
+        let command = crate::raft::types::Command::new(&[7; 40]);
         let mut body = Vec::new();
         Record::Append(Entry { log_id, payload: Payload::Normal(command) }).write(&mut body).unwrap();
         body

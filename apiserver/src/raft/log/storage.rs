@@ -5,7 +5,6 @@ use std::io;
 use std::ops::{Bound, Range, RangeBounds};
 use std::sync::Arc;
 
-use bytes::Bytes;
 use futures_util::stream::{self, Stream, StreamExt, TryStreamExt};
 use openraft::OptionalSend;
 use openraft::storage::{IOFlushed, LogState, RaftLogReader, RaftLogStorage};
@@ -111,7 +110,7 @@ async fn fetch(disk: &Arc<dyn Disk>, found: Vec<EntryLookup>) -> io::Result<Vec<
 
 fn without_command(mut entry: Entry) -> Entry {
     if let Payload::Normal(command) = &mut entry.payload {
-        *command = Command(Bytes::new());
+        *command = Command::new(&[]);
     }
     entry
 }
@@ -323,7 +322,7 @@ mod tests {
         };
         let limits = LogLimits { cache_bytes: 0, ..LogLimits::default() };
         let mut log = LogStorage::open(log_dir, limits, Metrics::new().fsync.clone()).unwrap();
-        let command = |number: u8| Command(vec![number; READ_BYTES / 4].into());
+        let command = |number: u8| Command::new(&vec![number; READ_BYTES / 4]);
         for number in 0..12 {
             let log_id = LogId::new(LeaderId { term: 1, node_id: 1 }, number.into());
             log.write(Record::Append(Entry { log_id, payload: Payload::Normal(command(number)) })).await.unwrap();
@@ -332,7 +331,7 @@ mod tests {
         assert_eq!(collected.len(), 12);
         let mut reader = CommandReader::new(log);
         for (number, entry) in (0..).zip(collected) {
-            assert!(matches!(entry.payload, Payload::Normal(command) if command.0.is_empty()));
+            assert!(matches!(entry.payload, Payload::Normal(command) if command.size() == 0));
             assert_eq!(reader.read(entry.log_id, 12).await.unwrap(), command(number));
             assert!(reader.read_ahead.len() <= 4);
         }

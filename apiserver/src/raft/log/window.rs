@@ -213,7 +213,7 @@ impl Slot {
 /// Length of a payload in memory. Only commands can be long.
 fn payload_bytes(payload: &Payload) -> usize {
     match payload {
-        Payload::Normal(command) => command.0.len(),
+        Payload::Normal(command) => command.size(),
         Payload::Blank | Payload::Membership(_) => 0,
     }
 }
@@ -228,7 +228,7 @@ mod tests {
     }
 
     fn entry(index: u64) -> Entry {
-        Entry { log_id: id(index), payload: Payload::Normal(Command(Bytes::from(vec![7; 10]))) }
+        Entry { log_id: id(index), payload: Payload::Normal(Command::new(&[7; 10])) }
     }
 
     fn location(offset: u64) -> Location {
