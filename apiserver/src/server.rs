@@ -193,8 +193,7 @@ where
     let direct_context = context.clone();
     let direct_objects = direct::serve_objects(setup.url.clone(), Arc::new(ObjectsService::new(registry.clone())));
     let direct_calls = direct::serve(setup.url, move |caller, request| {
-        let context = direct_context.clone();
-        async move { connections::handle_request(context, &caller, request).await }
+        connections::handle_request(direct_context.clone(), caller, request)
     });
     let connections = connections::serve(incoming(&registry), context);
     let server = async {

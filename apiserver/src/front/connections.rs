@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use futures_util::{Stream, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt};
 use http::{Request, Response};
 use hyper::body::Incoming;
 use hyper::service::service_fn;
@@ -73,7 +73,7 @@ where
 }
 
 /// Authenticates a request and then handles it.
-pub async fn handle_request<S, B>(context: ServeContext<S>, peer: &Caller, request: Request<B>) -> Response<Body>
+pub async fn handle_request<S, B>(context: ServeContext<S>, peer: Caller, request: Request<B>) -> Response<Body>
 where
     B: http_body::Body + Send,
     S: Service<Request<TimeoutBody<B>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
@@ -82,7 +82,7 @@ where
     // A body may not be shared between threads, so set it aside while the request is borrowed.
     let (head, body) = request.into_parts();
     let mut request = Request::from_parts(head, ());
-    let caller = match authenticate(&context.registry, peer, &request).await {
+    let caller = match authenticate(&context.registry, &peer, &request).await {
         Ok(caller) => caller,
         Err(error) => return rejection_for(&request).into_response(error),
     };
@@ -104,9 +104,7 @@ where
 {
     let peer = connection.connect_info();
     let service = service_fn(move |request: Request<Incoming>| {
-        let peer = peer.clone();
-        let context = context.clone();
-        async move { Ok::<_, Infallible>(handle_request(context, &peer, request).await) }
+        handle_request(context.clone(), peer.clone(), request).map(Ok::<_, Infallible>)
     });
     let mut server = Builder::new(Executor);
     // hyper takes the `Date` header from the real clock.

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use futures_util::FutureExt;
 use http::{Method, Request, Response};
 use squall_api::Error;
 use squall_server::identity::Caller;
@@ -89,14 +90,11 @@ fn is_read<B>(request: &Request<B>) -> bool {
         || grpc_call.is_some_and(|(_, method)| GRPC_READ_METHODS.contains(&method))
 }
 
-async fn call_service<S, B>(service: S, request: Request<B>) -> Response<Body>
+fn call_service<S, B>(service: S, request: Request<B>) -> impl Future<Output = Response<Body>>
 where
     S: Service<Request<B>, Response = Response<Body>, Error = Infallible>,
 {
-    match service.oneshot(request).await {
-        Ok(response) => response,
-        Err(never) => match never {},
-    }
+    service.oneshot(request).map(|Ok(response)| response)
 }
 
 /// A response body whose chunks hold the request's seat and reserved bytes until they are sent. The chunks must hold

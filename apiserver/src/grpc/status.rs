@@ -3,6 +3,7 @@
 
 use std::future::Future;
 
+use futures_util::FutureExt;
 use prost::Message;
 use squall_api::Error;
 use squall_api::error::Reason;
@@ -10,14 +11,17 @@ use tonic::{Code, Response, Status};
 
 use crate::front::fairness::ResponseBytes;
 
-/// Awaits `work` and returns its result as a response annotated with its encoded length.
-pub(super) async fn unary_response<T: Message>(
+/// Returns the result of `work` as a response annotated with its encoded length. As an `async fn`, this would have room
+/// for `work` twice.
+pub(super) fn unary_response<T: Message>(
     work: impl Future<Output = Result<T, Error>>,
-) -> Result<Response<T>, Status> {
-    let mut response = work.await.map(Response::new).map_err(status)?;
-    let bytes = ResponseBytes(response.get_ref().encoded_len());
-    response.extensions_mut().insert(bytes);
-    Ok(response)
+) -> impl Future<Output = Result<Response<T>, Status>> {
+    work.map(|reply| {
+        let mut response = reply.map(Response::new).map_err(status)?;
+        let bytes = ResponseBytes(response.get_ref().encoded_len());
+        response.extensions_mut().insert(bytes);
+        Ok(response)
+    })
 }
 
 /// The number of bytes that flow control reserves for a stream. It is small, because a stream is idle most of the time.

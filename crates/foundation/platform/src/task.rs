@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, FutureExt};
 pub use tokio::task::{AbortHandle, JoinError, JoinHandle};
 
 use crate::sim::{Owned, is_simulated};
@@ -69,6 +69,7 @@ pub struct Executor;
 
 impl<F: Future + Send + 'static> hyper::rt::Executor<F> for Executor {
     fn execute(&self, future: F) {
-        drop(spawn(async move { drop(future.await) }));
+        // An `async` block would have room for the future twice.
+        drop(spawn(future.map(drop)));
     }
 }

@@ -1,6 +1,6 @@
 //! A caller: a user and the user's groups.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject;
@@ -103,8 +103,9 @@ impl Caller {
     /// Creates the caller for a client without a certificate.
     #[must_use]
     pub fn anonymous() -> Self {
-        let groups = vec![UNAUTHENTICATED.to_owned()];
-        Self::of(ANONYMOUS, groups)
+        static NAMES: LazyLock<Arc<Names>> =
+            LazyLock::new(|| Caller::of(ANONYMOUS, vec![UNAUTHENTICATED.to_owned()]).inner);
+        Self { inner: NAMES.clone(), token_user: Arc::default() }
     }
 
     /// Creates the caller for the server's own requests, and for clients that are trusted as much as the server itself.
