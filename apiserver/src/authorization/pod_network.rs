@@ -5,10 +5,9 @@
 //! variables.
 
 use bytes::Bytes;
-use prost::Message;
 use squall_api::core::v1::{Container, Pod, PodSpec, PodStatus};
 use squall_api::metav1::v1::ObjectMeta;
-use squall_api::{Error, Kind};
+use squall_api::{Described, Error, Kind};
 use squall_server::identity::Caller;
 
 /// The field selector of the pods that are bound to a node.
@@ -23,7 +22,7 @@ pub fn is_pod_network_watch(caller: &Caller, kind: Kind, fields: &str) -> bool {
 /// Reduces a stored pod to the fields that NetworkPolicies refer to.
 pub fn network_fields_of(stored: &[u8]) -> Result<Bytes, Error> {
     let Pod { metadata, spec, status } =
-        Pod::decode(stored).map_err(|error| Error::internal(format!("decoding a stored pod: {error}")))?;
+        Pod::from_protobuf(stored).map_err(|error| Error::internal(format!("decoding a stored pod: {error}")))?;
     let ObjectMeta { name, namespace, uid, labels, .. } = metadata;
     let with_ports = |Container { name, ports, restart_policy, .. }| Container {
         name,
@@ -41,7 +40,7 @@ pub fn network_fields_of(stored: &[u8]) -> Result<Bytes, Error> {
         },
         status: PodStatus { phase: status.phase, pod_ip: status.pod_ip, ..PodStatus::default() },
     };
-    Ok(pod.encode_to_vec().into())
+    Ok(pod.to_protobuf().into())
 }
 
 #[cfg(test)]
@@ -70,7 +69,7 @@ mod tests {
         json["metadata"]["annotations"] = json!({"note": "private"});
         json["spec"]["containers"][0]["env"] = json!([{"name": "PASSWORD", "value": "private"}]);
         json["status"]["message"] = json!("private");
-        let stored = serde_json::from_value::<Pod>(json).unwrap().encode_to_vec();
-        assert_eq!(Pod::decode(network_fields_of(&stored).unwrap()).unwrap(), expected);
+        let stored = serde_json::from_value::<Pod>(json).unwrap().to_protobuf();
+        assert_eq!(Pod::from_protobuf(&network_fields_of(&stored).unwrap()).unwrap(), expected);
     }
 }

@@ -85,6 +85,7 @@ pub use error::Error;
 pub use kinds::{Kind, KindInfo, Object, Resource, Scope};
 pub use squall_cel as cel;
 pub use squall_names as names;
+pub use squall_proto::described::Described;
 pub use squall_proto::{
     apiextensions, apiregistration, apps, authentication, authorization, autoscaling, batch, coordination, core,
     discovery, intstr, meta as metav1, policy, rbac, resource, runtime, schema,

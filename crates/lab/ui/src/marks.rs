@@ -180,8 +180,8 @@ fn rollout_hash<'a>(view: &'a ClusterView, key: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use prost::Message;
     use serde_json::json;
+    use squall_api::Described;
     use squall_api::apps::v1::Deployment;
     use squall_api::author::Election;
     use squall_journal::{Author, Value};
@@ -197,7 +197,7 @@ mod tests {
             let annotations = json!({"deployment.kubernetes.io/revision": number.to_string()});
             let spec = json!({"template": {"spec": {"containers": [{"image": format!("a:{version}")}]}}});
             let item = json!({"metadata": {"name": "web", "annotations": annotations}, "spec": spec});
-            let bytes = serde_json::from_value::<Deployment>(item).unwrap().encode_to_vec().into();
+            let bytes = serde_json::from_value::<Deployment>(item).unwrap().to_protobuf().into();
             let elected = Some(Election { holder: format!("controller-manager-{manager}"), ..Election::default() });
             let value = Some(Value { bytes, create_revision: 1, mod_revision: revision });
             let key = "deployments.apps/default/web".into();

@@ -263,8 +263,8 @@ fn hidden_problem(
 
 #[cfg(test)]
 mod tests {
-    use prost::Message;
     use serde_json::{Value, json};
+    use squall_api::Described;
     use squall_api::apps::v1::{Deployment, ReplicaSet};
     use squall_api::core::v1::Pod;
 
@@ -284,19 +284,19 @@ mod tests {
         let mut put = |key: String, bytes: Vec<u8>| view.put(&key.into(), Some(&bytes));
         let one =
             json!({"metadata": meta("d", "", 2), "spec": {"replicas": 3, "template": template(2)}, "status": status});
-        put("deployments.apps/d".to_owned(), serde_json::from_value::<Deployment>(one).unwrap().encode_to_vec());
+        put("deployments.apps/d".to_owned(), serde_json::from_value::<Deployment>(one).unwrap().to_protobuf());
         for version in [1, 2] {
             let set = json!({"metadata": meta(&format!("s{version}"), "d", version), "spec": {"template": template(version)}});
             put(
                 format!("replicasets.apps/{version}"),
-                serde_json::from_value::<ReplicaSet>(set).unwrap().encode_to_vec(),
+                serde_json::from_value::<ReplicaSet>(set).unwrap().to_protobuf(),
             );
         }
         for (number, version) in versions.iter().enumerate() {
             let status = json!({"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]});
             let meta = meta(&format!("p{number}"), &format!("s{version}"), 0);
             let pod = json!({"metadata": meta, "spec": template(*version)["spec"], "status": status});
-            put(format!("pods/{number}"), serde_json::from_value::<Pod>(pod).unwrap().encode_to_vec());
+            put(format!("pods/{number}"), serde_json::from_value::<Pod>(pod).unwrap().to_protobuf());
         }
         view
     }

@@ -299,7 +299,7 @@ fn size(change: &Change) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use prost::Message;
+    use squall_api::Described;
     use squall_api::core::v1::Node;
     use squall_journal::{Author, Value};
 
@@ -311,7 +311,7 @@ mod tests {
             let mut node = Node::default();
             name.clone_into(&mut node.metadata.name);
             node.spec.unschedulable = is_cordoned;
-            Value { bytes: node.encode_to_vec().into(), create_revision: 1, mod_revision: revision }
+            Value { bytes: node.to_protobuf().into(), create_revision: 1, mod_revision: revision }
         };
         let key = format!("nodes/{name}").into();
         let value = is_cordoned.map(encoded);

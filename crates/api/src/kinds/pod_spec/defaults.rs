@@ -1,10 +1,10 @@
 //! Defaults of a pod's spec.
 
-use prost::Message;
 use squall_proto::core::v1::{
     Container, DownwardApiVolumeFile, EnvVar, EphemeralContainer, HttpGetAction, PodSpec, Probe, ResourceFieldSelector,
     Volume, VolumeSource,
 };
+use squall_proto::described::Described;
 
 use super::{image_name, resources};
 use crate::kinds::resource_list::round_up;
@@ -69,13 +69,13 @@ fn default(field: &mut String, value: &str) {
 /// Converts an ephemeral container to a regular container. The two messages have the same fields.
 #[must_use]
 pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
-    Container::decode(ephemeral.ephemeral_container_common.encode_to_vec().as_slice()).unwrap_or_default()
+    Container::from_protobuf(&ephemeral.ephemeral_container_common.to_protobuf()).unwrap_or_default()
 }
 
 pub(super) fn set_ephemeral_defaults(ephemeral: &mut EphemeralContainer) {
     let mut container = as_container(ephemeral);
     set_container_defaults(&mut container);
-    ephemeral.ephemeral_container_common = Message::decode(container.encode_to_vec().as_slice()).unwrap_or_default();
+    ephemeral.ephemeral_container_common = Described::from_protobuf(&container.to_protobuf()).unwrap_or_default();
 }
 
 fn set_container_defaults(container: &mut Container) {

@@ -4,12 +4,18 @@ use std::sync::Arc;
 
 use anyhow::Context;
 use prost::Message;
+use squall_api::Described;
+use squall_api::apps::v1 as apps;
+use squall_api::batch::v1 as batch;
+use squall_api::coordination::v1::Lease;
+use squall_api::core::v1 as core;
+use squall_api::discovery::v1::EndpointSlice;
 use squall_referee::evidence::{
     ArmRecord, Blocker, CauseKind, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FailedRequest, FailureMode,
     FaultRecord, Floor, Harm, LeaderRole, LeaderTerm, LoadRecord, Obstacle, Problem, Receipt, Requests, Routing,
     StepRecord, TimedRequest,
 };
-use squall_referee::history::{Author, Change, ChangeType, History, RevisionSample, Subject, World};
+use squall_referee::history::{ArgoRollout, Author, Change, ChangeType, History, RevisionSample, Subject, World};
 use squall_referee::invariants;
 use squall_referee::judge::{Judgement, ViolationRecord};
 use squall_referee::verdict::{Dip, Outage, Outcome, Reason, Unfinished, Verdict};
@@ -110,14 +116,34 @@ wire_enum! {
     Outcome { 0 => Pass, 1 => Degraded, 2 => Inconclusive, 3 => Fail }
 }
 
-/// A recorded object, as protobuf.
-impl<M: Message + Default> Wire for Arc<M> {
+/// Encodes recorded objects as protobuf. A generic implementation would compile prost's code for each kind again.
+macro_rules! wire_objects {
+    ($($kind:ty),* $(,)?) => {$(
+        impl Wire for Arc<$kind> {
+            fn put(&self, out: &mut Vec<u8>) {
+                put_bytes(&self.to_protobuf(), out);
+            }
+
+            fn take(input: &mut &[u8]) -> anyhow::Result<Self> {
+                Ok(Self::new(<$kind>::from_protobuf(take_bytes(input)?)?))
+            }
+        }
+    )*};
+}
+
+wire_objects! {
+    apps::Deployment, apps::ReplicaSet, apps::StatefulSet, apps::DaemonSet, batch::Job, batch::CronJob, core::Pod,
+    core::ReplicationController, core::Service, core::Event, core::PersistentVolumeClaim, core::Node, core::Namespace,
+    EndpointSlice, Lease,
+}
+
+impl Wire for Arc<ArgoRollout> {
     fn put(&self, out: &mut Vec<u8>) {
-        put_bytes(&M::encode_to_vec(self), out);
+        put_bytes(&self.encode_to_vec(), out);
     }
 
     fn take(input: &mut &[u8]) -> anyhow::Result<Self> {
-        Ok(Self::new(M::decode(take_bytes(input)?)?))
+        Ok(Self::new(ArgoRollout::decode(take_bytes(input)?)?))
     }
 }
 

@@ -174,8 +174,8 @@ fn steps(rollout: &Rollout, ctx: &RenderContext<'_>) -> Markup {
 
 #[cfg(test)]
 mod tests {
-    use prost::Message;
     use serde_json::json;
+    use squall_api::Described;
     use squall_api::batch::v1::{CronJob, Job};
 
     use super::super::{Moment, ViewOptions};
@@ -230,8 +230,8 @@ mod tests {
         let mut view = ClusterView::default();
         let cron: CronJob = serde_json::from_value(cron).unwrap();
         let job: Job = serde_json::from_value(job).unwrap();
-        view.put(&"cronjobs.batch/default/nightly".into(), Some(&cron.encode_to_vec()));
-        view.put(&"jobs.batch/default/nightly-1".into(), Some(&job.encode_to_vec()));
+        view.put(&"cronjobs.batch/default/nightly".into(), Some(&cron.to_protobuf()));
+        view.put(&"jobs.batch/default/nightly-1".into(), Some(&job.to_protobuf()));
         assert!(shown(&view).contains("suspended") && !shown(&view).contains("nightly-1"), "{}", shown(&view));
         view.put(&"cronjobs.batch/default/nightly".into(), None);
         assert!(shown(&view).contains("running: 0 of 3 done"), "{}", shown(&view));

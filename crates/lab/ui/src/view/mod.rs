@@ -15,7 +15,7 @@ mod workload;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use prost::Message;
+use squall_api::Described;
 use squall_api::apps::v1 as apps;
 use squall_api::batch::v1 as batch;
 use squall_api::core::v1 as core;
@@ -151,8 +151,8 @@ impl ClusterView {
     }
 }
 
-fn put<K: Message + Default, T>(objects: &mut ByKey<T>, key: &Arc<str>, value: Option<&[u8]>, of: impl Fn(K) -> T) {
-    put_decoded(objects, key, value.map(|bytes| Ok(of(K::decode(bytes)?))));
+fn put<K: Described, T>(objects: &mut ByKey<T>, key: &Arc<str>, value: Option<&[u8]>, of: impl Fn(K) -> T) {
+    put_decoded(objects, key, value.map(|bytes| Ok(of(K::from_protobuf(bytes)?))));
 }
 
 fn put_decoded<T>(objects: &mut ByKey<T>, key: &Arc<str>, decoded: Option<anyhow::Result<T>>) {
