@@ -7,6 +7,7 @@
 //! a *confirmed* state: one that a quorum has shown to be at least as recent as the request.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::{Error, Kind, Object};
@@ -28,6 +29,11 @@ use crate::{admission, keys};
 
 /// The maximum number of rounds of a change. Another round is needed when the object changes concurrently.
 const MAX_ROUNDS: usize = 64;
+/// A change that has lost this many rounds to other writes waits for its turn. Otherwise, each of many writers of one
+/// object would repeat its work whenever another one succeeds.
+const MAX_LOST_ROUNDS: usize = 2;
+/// After this wait for a turn, a change tries once without it, so that a slow change does not hold up the others.
+const MAX_TURN_WAIT: Duration = Duration::from_secs(2);
 /// How many generated names may turn out to be taken.
 const MAX_NAME_COLLISIONS: u64 = 7;
 
@@ -157,7 +163,7 @@ impl Registry {
         if is_confirmed {
             self.confirm().await?;
         }
-        let mut collisions = 0;
+        let (mut collisions, mut lost_rounds, mut turn) = (0, 0_usize, None);
         for _ in 0..MAX_ROUNDS {
             let progress = self.progress(id);
             if let (Progress::Written(revision), false) = (progress, options.dry_run) {
@@ -175,6 +181,10 @@ impl Registry {
                 Ok(Prepared::Ready(write)) => {
                     if let Some(outcome) = self.commit(request, id, progress, *write).await? {
                         return Ok(outcome);
+                    }
+                    lost_rounds = lost_rounds.saturating_add(1);
+                    if lost_rounds >= MAX_LOST_ROUNDS && turn.is_none() {
+                        turn = tokio::time::timeout(MAX_TURN_WAIT, self.inner.turn.lock()).await.ok();
                     }
                 }
                 _ if !is_confirmed => self.confirm().await?,

@@ -111,6 +111,8 @@ struct Inner {
     /// Whether this member has applied everything that was committed before it started.
     is_caught_up: AtomicBool,
     quota_lock: quota::QuotaLock,
+    /// Held by one of the changes that keep losing to other writes.
+    turn: tokio::sync::Mutex<()>,
     grants: grants::GrantsCache,
     definitions: definitions::DefinitionCache,
     parsed: schema_defined::ParsedCache,
@@ -140,6 +142,7 @@ impl Registry {
                 has_storage: AtomicBool::new(false),
                 is_caught_up: AtomicBool::new(false),
                 quota_lock: quota::QuotaLock::default(),
+                turn: tokio::sync::Mutex::default(),
                 grants: grants::GrantsCache::default(),
                 definitions: definitions::DefinitionCache::default(),
                 parsed: schema_defined::ParsedCache::default(),

@@ -5,6 +5,7 @@
 
 mod accounts;
 mod aggregation;
+mod contention;
 mod pod_server;
 mod proxy;
 mod server;
