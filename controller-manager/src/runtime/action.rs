@@ -200,6 +200,19 @@ impl Plan {
         Self { actions, ..Self::default() }
     }
 
+    /// Returns the cooldown of a plan that has visited this many pods or nodes: 2 ms for each full hundred, up to 200 ms.
+    /// Among many objects some are always changing, and each change would otherwise cost a visit to all.
+    #[must_use]
+    pub fn scaling_cooldown(visited: usize) -> Duration {
+        Duration::from_millis(2).saturating_mul(u32::try_from(visited / 100).unwrap_or(u32::MAX).min(100))
+    }
+
+    /// Returns the longer cooldown of a controller that only reports on pods, because no rollout waits for it.
+    #[must_use]
+    pub fn reporting_cooldown(visited: usize) -> Duration {
+        Self::scaling_cooldown(visited).saturating_mul(4)
+    }
+
     /// Requests a reconciliation after this delay, unless an earlier one is already requested.
     pub fn requeue(&mut self, after: Duration) {
         self.requeue_after = Some(self.requeue_after.map_or(after, |earlier| earlier.min(after)));

@@ -1,7 +1,6 @@
 //! Plans the next actions for a DaemonSet.
 
 use std::collections::HashSet;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, DaemonSet, DaemonSetStatus};
@@ -26,8 +25,6 @@ use crate::runtime::{Action, Plan};
 /// Maximum number of pod creations in one reconciliation, and also the maximum number of deletions. Squall uses the
 /// same limit for all workloads; Kubernetes' limit for DaemonSets is 250.
 const BURST_REPLICAS: usize = 500;
-/// Delay after a reconciliation, per 100 nodes.
-const COOLDOWN_PER_100_NODES: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a DaemonSet.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
@@ -95,8 +92,7 @@ fn reconcile(
         Health::Failed(wait) | Health::Ready(wait) => Some(wait).filter(|wait| !wait.is_zero()),
         Health::Succeeded | Health::Unready | Health::Available => None,
     });
-    // Each reconciliation visits every node, and in a large cluster some node is always changing, so limit the rate.
-    let cooldown = COOLDOWN_PER_100_NODES.saturating_mul(u32::try_from(nodes.len() / 100).unwrap_or(u32::MAX).min(100));
+    let cooldown = Plan::scaling_cooldown(nodes.len());
     Plan { requeue_after: waits.min(), cooldown, actions, scaling: None }
 }
 

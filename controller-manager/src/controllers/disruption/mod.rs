@@ -102,7 +102,9 @@ impl Controller for DisruptionController {
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         match observed {
-            Observed::Budget(observed_budget) => plan(&observed_budget, now),
+            Observed::Budget(budget) => {
+                Plan { cooldown: Plan::reporting_cooldown(budget.pods.len()), ..plan(&budget, now) }
+            }
             // Kubernetes also resets the condition after two minutes.
             Observed::Pod(pod) => stale::plan(&pod, self.timing.seconds(120), now),
         }

@@ -5,7 +5,6 @@ mod topology;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Pod, Service};
@@ -19,9 +18,6 @@ use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 pub(super) const SERVICE_NAME: &str = squall_endpoints::SERVICE_NAME_LABEL;
 pub(super) const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 const MANAGER: &str = "endpointslice-controller.k8s.io";
-
-/// Delay after a reconciliation, per 100 pods of the Service.
-const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(1);
 
 /// Keeps the EndpointSlices of services up to date.
 pub struct EndpointSliceController;
@@ -108,9 +104,7 @@ fn plan(observed: &Observed) -> Plan {
         endpoint.zone = endpoint.node_name.as_ref().and_then(|node| observed.zones.get(node)).cloned();
         endpoint.hints = topology::hints(service, endpoint);
     }
-    // Each reconciliation reads all pods, and in a large Service some pod is always changing, so limit the rate.
-    let cooldown =
-        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    let cooldown = Plan::reporting_cooldown(observed.pods.len());
     Plan { cooldown, ..Plan::of(plan::reconcile(service, groups, &slices)) }
 }
 

@@ -58,7 +58,8 @@ impl Controller for EndpointsController {
     }
 
     fn plan(&self, observed: Observed, _: Timestamp) -> Plan {
-        Plan::of(plan(&observed).into_iter().collect())
+        let cooldown = Plan::reporting_cooldown(observed.pods.len());
+        Plan { cooldown, ..Plan::of(plan(&observed).into_iter().collect()) }
     }
 }
 

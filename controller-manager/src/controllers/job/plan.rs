@@ -2,7 +2,6 @@
 //! counts finished pods.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::Kind;
@@ -23,9 +22,6 @@ use super::snapshot::Snapshot;
 use super::{ObservedJob, template, tracking};
 use crate::runtime::ownership::{Claim, claim, claim_action};
 use crate::runtime::{Action, Plan};
-
-/// Delay after a reconciliation, per 100 pods of the Job.
-const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a job.
 pub fn plan(observed: &ObservedJob, timing: &Timing, now: Timestamp) -> Plan {
@@ -51,8 +47,7 @@ pub fn plan(observed: &ObservedJob, timing: &Timing, now: Timestamp) -> Plan {
     let delays = change.backoff.into_iter().chain(time_left.filter(|_| outcome.is_none()));
     let requeue_after = delays.min();
     let actions = JobUpdate::new(&snapshot, change, outcome, now).actions(observed.failure.as_deref());
-    let hundreds = u32::try_from(snapshot.pods.len() / 100).unwrap_or(u32::MAX).min(100);
-    Plan { actions, requeue_after, cooldown: COOLDOWN_PER_100_PODS.saturating_mul(hundreds), scaling: None }
+    Plan { actions, requeue_after, cooldown: Plan::scaling_cooldown(snapshot.pods.len()), scaling: None }
 }
 
 /// Adopts and releases pods. An adopted pod gets the tracking finalizer, and a released pod loses it.

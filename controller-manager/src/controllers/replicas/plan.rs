@@ -19,9 +19,6 @@ use crate::runtime::{Action, Plan, Scaling};
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
 const BURST_REPLICAS: usize = 500;
 
-/// Delay after a reconciliation, per 100 pods of the owner.
-const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(2);
-
 /// Decides what to do for an owner.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let owner = &observed.owner;
@@ -54,9 +51,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         let what = format!("{verb} {count} {}", if count == 1 { "pod" } else { "pods" });
         Scaling { what, why: format!("it had {existing}, and needs {desired}") }
     });
-    // Each reconciliation counts all pods, and in a large set some pod is always changing, so limit the rate.
-    let cooldown =
-        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    let cooldown = Plan::scaling_cooldown(observed.pods.len());
     Plan { actions, requeue_after, cooldown, scaling }
 }
 

@@ -1,7 +1,5 @@
 //! Plans the next actions for a StatefulSet.
 
-use std::time::Duration;
-
 use jiff::Timestamp;
 use squall_api::apps::v1::{ControllerRevision, StatefulSet, StatefulSetStatus};
 use squall_api::controller_revision::template_of;
@@ -20,9 +18,6 @@ use crate::controllers::availability::until_available;
 use crate::controllers::revisions::{self, CurrentRevision, Naming, Snapshot};
 use crate::runtime::ownership::{Claim, claim, claim_action};
 use crate::runtime::{Action, Plan};
-
-/// Delay after a reconciliation, per 100 pods of the StatefulSet.
-const COOLDOWN_PER_100_PODS: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a StatefulSet.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
@@ -53,9 +48,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         reconcile(observed, &own, &replicas)
     };
     let requeue_after = replicas.iter().filter_map(|replica| replica.wait).filter(|wait| !wait.is_zero()).min();
-    // Each reconciliation visits all pods, and in a large set some pod is always changing, so limit the rate.
-    let cooldown =
-        COOLDOWN_PER_100_PODS.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
+    let cooldown = Plan::scaling_cooldown(observed.pods.len());
     Plan { actions, requeue_after, cooldown, scaling: None }
 }
 
