@@ -1,8 +1,8 @@
 """Measures each command at a usual size and at ten times that, and prints the worst ratio first.
 
 It counts the CPU time and the peak memory of the client and of each server, and exits with 1 if any grows more than 13
-times or a command fails. Every server is started here, on loopback. It needs Linux, and uses kubectl and grpcurl if
-they are in $PATH.
+times or a command fails. Other work on the machine only adds to a cost, so each size counts with its cheapest round.
+Every server is started here, on loopback. It needs Linux, and uses kubectl and grpcurl if they are in $PATH.
 """
 
 import argparse
@@ -34,6 +34,7 @@ def main() -> int:
     parser.add_argument("squall", type=Path, help="the binary to measure")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--size", type=int, default=200, help="the usual size [default: 200]")
+    parser.add_argument("--rounds", type=int, default=3, help="how often each size is measured [default: 3]")
     described = "; ".join(f"{name}: {text}" for name, text in shapes.SHAPES.items())
     parser.add_argument("--shape", nargs="+", choices=shapes.SHAPES, default=list(shapes.SHAPES), help=described)
     parser.add_argument("--only", default="", metavar="REGEX", help="measure only the commands that match")
@@ -51,10 +52,13 @@ def main() -> int:
     rows: list[tuple[float, str]] = []
     failures: list[str] = []
     for shape in args.shape:
-        small, large = (dict(measure(args, programs, shape, args.size * scale, failures)) for scale in (1, FACTOR))
-        for step in (step for step in small if step in large):
-            for process in small[step]:
-                rows.append(row(f"{shape} | `{step}` | {process}", small[step][process], large[step][process]))
+        small: dict[tuple[str, str], Cost] = {}
+        large: dict[tuple[str, str], Cost] = {}
+        for least, scale in [(small, 1), (large, FACTOR)] * args.rounds:
+            for step, costs in measure(args, programs, shape, args.size * scale, failures):
+                for process, cost in costs.items():
+                    least[step, process] = cost.least(least.get((step, process), cost))
+        rows += [row(f"{shape} | `{key[0]}` | {key[1]}", small[key], large[key]) for key in small if key in large]
     rows.sort(reverse=True)
     print(
         "| Shape | Command | Process | CPU ratio | CPU, ms | Memory ratio | Peak, MiB |", "| --- " * 7 + "|", sep="\n"

@@ -29,6 +29,10 @@ class Cost:
     cpu_seconds: float
     peak_mib: float
 
+    def least(self, other: "Cost") -> "Cost":
+        """Return the smaller of each figure."""
+        return Cost(min(self.cpu_seconds, other.cpu_seconds), min(self.peak_mib, other.peak_mib))
+
 
 Costs = dict[str, Cost]
 
