@@ -124,6 +124,33 @@ async fn loss_that_a_fault_causes_without_any_update_is_set_apart() {
 }
 
 #[tokio::test]
+async fn copy_of_a_workload_gets_its_stand_ins() {
+    let workdir = Workdir::new();
+    // Without a stand-in, the init container never ends.
+    let deployment = |name: &str, container: &str| {
+        format!(
+            r#"---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {{name: {name}}}
+spec:
+  selector: {{matchLabels: {{app: {name}}}}}
+  template:
+    metadata: {{labels: {{app: {name}}}}}
+    spec:
+      initContainers: [{{name: wait, image: busybox, command: [sh, -c, "until nc -z db 5432; do sleep 1; done"]}}]
+      containers: [{{name: {container}, image: "example/{container}:v1"}}]
+"#
+        )
+    };
+    let old = [deployment("api", "api"), deployment("blue", "web"), deployment("admin", "web")].concat();
+    std::fs::write(workdir.path().join("old.yaml"), old).unwrap();
+    std::fs::write(workdir.path().join("green.yaml"), deployment("green", "web")).unwrap();
+    let map = run(&workdir, "sweep", "-f old.yaml --fault kill-controller --sample 1 -- apply -f green.yaml", 0).await;
+    assert_eq!(map["updates"][0]["withoutFaults"]["outcome"], "finished", "{map}");
+}
+
+#[tokio::test]
 async fn manifests_get_the_stand_ins_of_a_test_in_both_versions() {
     let workdir = Workdir::new();
     let manifests = |kind: &str, tag: &str, strategy: &str| {

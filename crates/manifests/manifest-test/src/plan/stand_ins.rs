@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Map, Value, json};
+use squall_api::labels::Labels;
 use squall_api::{duration, manifest};
 use squall_lab::argo;
 use squall_lab::runner::FAST_TIMING_DIVISOR;
@@ -59,8 +60,9 @@ impl StandIns {
         let mut preparation = nodes::objects(model, &batch, CHECK, Setup::default());
         preparation.extend(missing_definitions(model, &definitions).into_iter().chain(definitions));
         preparation.extend(storage_classes(model, &batch, &objects));
-        let simulated = model.workloads.iter().filter(|workload| !workload.is_real());
-        preparation.extend(simulated.flat_map(|workload| policy(model, workload)));
+        let simulated = Vec::from_iter(model.workloads.iter().filter(|workload| !workload.is_real()));
+        preparation.extend(simulated.iter().flat_map(|workload| workload_policy(model, workload)));
+        preparation.extend((!simulated.is_empty()).then(|| copies_policy(model, &simulated)).into_iter().flatten());
         Self {
             preparation,
             objects,
@@ -157,7 +159,41 @@ fn repository(image: &str) -> &str {
 }
 
 /// Returns the admission policy for the pods of a workload, and its binding.
-fn policy(model: &Model, workload: &Workload) -> [Value; 2] {
+fn workload_policy(model: &Model, workload: &Workload) -> [Value; 2] {
+    let name = format!("squall-stand-in-{}-{}", workload.object.namespace, workload.object.name);
+    let condition = format!("{} && {}", has_main_container(workload), has_labels(workload));
+    let mut spec = policy_spec(&condition, mutations(model, workload));
+    // The selector spares the pods of all other workloads the evaluation of the condition.
+    spec["matchConstraints"]["objectSelector"] = json!({"matchLabels": selected_labels(workload)});
+    bound_policy(&name, spec)
+}
+
+/// Returns the policy for the pods of a copy that the update makes, as in a blue-green switch, and its binding. Such a pod
+/// has the main container of a workload, but the labels of none that has a container of this name.
+fn copies_policy(model: &Model, workloads: &[&Workload]) -> [Value; 2] {
+    let containers = BTreeSet::from_iter(workloads.iter().map(|workload| &workload.container().name));
+    let (mut conditions, mut variables, mut guarded) = (Vec::new(), Vec::new(), Vec::new());
+    for (number, container) in containers.into_iter().enumerate() {
+        let is_similar = |workload: &&Workload| workload.container().name == *container;
+        let similar = model.workloads.iter().filter(is_similar);
+        let is_unknown: String = similar.map(|workload| format!(" && !{}", has_labels(workload))).collect();
+        let condition = format!("object.spec.containers.exists(c, c.name == {}){is_unknown}", json!(container));
+        variables.push(json!({"name": format!("isCopy{number}"), "expression": condition}));
+        conditions.push(condition);
+        for workload in workloads.iter().copied().filter(is_similar) {
+            let (index, image) = (workload.main_container_index, json!(repository(&workload.container().image)));
+            let has_image = format!("object.spec.containers[{index}].image.startsWith({image})");
+            let guard = format!("variables.isCopy{number} && {} && {has_image}", has_main_container(workload));
+            guarded.extend(mutations(model, workload).iter().map(|mutation| format!("{guard} ? ({mutation}) : []")));
+        }
+    }
+    let mut spec = policy_spec(&conditions.join(" || "), guarded);
+    spec["variables"] = variables.into();
+    bound_policy("squall-stand-ins-of-copies", spec)
+}
+
+/// Returns the expressions that adapt a pod of a workload.
+fn mutations(model: &Model, workload: &Workload) -> Vec<String> {
     let (old, new) = (json!(workload.template.spec), json!(pods::template(model, workload, CHECK).spec));
     let names: BTreeSet<&String> = [&old, &new].into_iter().filter_map(Value::as_object).flat_map(Map::keys).collect();
     let names = names.into_iter().filter(|name| !KEPT_POD_FIELDS.contains(&name.as_str()));
@@ -183,38 +219,42 @@ fn policy(model: &Model, workload: &Workload) -> [Value; 2] {
             mutations.extend((!all.is_empty()).then(|| format!("{has_name} ? {} : []", all.join(" + "))));
         }
     }
+    mutations
+}
+
+fn policy_spec(condition: &str, mut mutations: Vec<String>) -> Value {
     // A policy needs at least one mutation.
     mutations.push("[]".to_owned());
     let patch = |expression| json!({"patchType": "JSONPatch", "jsonPatch": {"expression": expression}});
-    let name = format!("squall-stand-in-{}-{}", workload.object.namespace, workload.object.name);
-    let object = |kind: &str, spec: Value| json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": name}, "spec": spec});
     let rule = json!({"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]});
-    let spec = json!({
+    json!({
         "reinvocationPolicy": "Never",
         "matchConstraints": {"resourceRules": [rule]},
-        "matchConditions": [{"name": "workload", "expression": is_pod_of(model, workload)}],
+        "matchConditions": [{"name": "workload", "expression": condition}],
         "mutations": Vec::from_iter(mutations.into_iter().map(patch)),
-    });
+    })
+}
+
+fn bound_policy(name: &str, spec: Value) -> [Value; 2] {
+    let object = |kind: &str, spec: Value| json!({"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind, "metadata": {"name": name}, "spec": spec});
     [object("MutatingAdmissionPolicy", spec), object("MutatingAdmissionPolicyBinding", json!({"policyName": name}))]
 }
 
-/// Returns a condition for the pods of a workload, and for those of a copy that the update makes, as in a blue-green switch.
-fn is_pod_of(model: &Model, workload: &Workload) -> String {
-    let has_labels = |workload: &Workload| {
-        let labels = workload.template.metadata.labels.iter();
-        let selected = labels.filter(|(key, _)| workload.fields.selector.match_labels.contains_key(*key));
-        let terms = selected.map(|(key, value)| {
-            format!(" && object.metadata.?labels[?{}] == optional.of({})", json!(key), json!(value))
-        });
-        format!("(request.namespace == {}{})", json!(workload.object.namespace), terms.collect::<String>())
-    };
-    let (index, container) = (workload.main_container_index, workload.container());
-    let has_container = equals(&format!("/containers/{index}/name"), &json!(container.name));
-    let has_image =
-        format!("object.spec.containers[{index}].image.startsWith({})", json!(repository(&container.image)));
-    let similar = model.workloads.iter().filter(|other| other.container().name == container.name);
-    let is_unknown: String = similar.map(|other| format!(" && !{}", has_labels(other))).collect();
-    format!("{has_container} && ({} || {has_image}{is_unknown})", has_labels(workload))
+/// Returns the labels of a workload's pods that its selector names.
+fn selected_labels(workload: &Workload) -> Labels {
+    let mut labels = workload.template.metadata.labels.clone();
+    labels.retain(|key, _| workload.fields.selector.match_labels.contains_key(key));
+    labels
+}
+
+fn has_labels(workload: &Workload) -> String {
+    let term = |(key, value)| format!(" && object.metadata.?labels[?{}] == optional.of({})", json!(key), json!(value));
+    let terms: String = selected_labels(workload).into_iter().map(term).collect();
+    format!("(request.namespace == {}{terms})", json!(workload.object.namespace))
+}
+
+fn has_main_container(workload: &Workload) -> String {
+    equals(&format!("/containers/{}/name", workload.main_container_index), &json!(workload.container().name))
 }
 
 /// Returns the operations that replace a field of the spec while it has its old value.
