@@ -29,7 +29,7 @@ use super::queue::{Attempt, Key, Queue};
 const RESYNC_COOLDOWN_FACTOR: u32 = 10;
 /// After a long reconciliation that found nothing to do, its key pauses for this many times as long. Otherwise, each change
 /// to a pod of a large workload could cost a visit to all of them.
-const IDLE_COOLDOWN_FACTOR: u32 = 10;
+const IDLE_COOLDOWN_FACTOR: u32 = 20;
 /// A shorter pause would only cost a timer, and a longer one would delay the next real change.
 const MIN_IDLE_COOLDOWN: Duration = Duration::from_millis(2);
 const MAX_IDLE_COOLDOWN: Duration = Duration::from_millis(100);
