@@ -173,7 +173,8 @@ class Cluster:
         client.communicate(timeout=TIMEOUT_SECONDS)
         faults = json.loads(self.squall("fault", "list", "-o", "json"))
         report = self.squall("fault", "heal", "--all") + fault.communicate(timeout=TIMEOUT_SECONDS)[0]
-        if any(fault["armed"] for fault in faults) or "no effect" in report:
+        # The cut only holds a client until it is killed, which can be before anything is sent.
+        if any(fault["armed"] for fault in faults) or ("no effect" in report and cell.fault != "kill"):
             message = f"{cell}: the fault found nothing to hit: {report}"
             raise RuntimeError(message)
         objects = self.objects()
