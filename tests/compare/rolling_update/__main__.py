@@ -149,9 +149,10 @@ class Cluster:
         """Start `rolling-update`."""
         return self.start(client, "rolling-update", "old", "new", "--update-period=1s", "--poll-interval=1s", *flags)
 
-    def has_active_fault(self) -> bool:
-        """Return whether a fault is in force."""
-        return any(not fault["armed"] for fault in json.loads(self.squall("fault", "list", "-o", "json")))
+    def is_client_held(self) -> bool:
+        """Return whether a cut has held back traffic."""
+        faults = json.loads(self.squall("fault", "list", "-o", "json"))
+        return any(not fault["armed"] and "held back" in fault["receipt"] for fault in faults)
 
     def run(self, cell: Cell) -> Result:
         """Run a cell."""
@@ -168,13 +169,12 @@ class Cluster:
         timeout = ["--request-timeout=3s"] if cell.fault == "cut, with a timeout" else []
         client = self.update(cell.client, *UPDATE, *timeout)
         if cell.fault == "kill":
-            wait_for(cell.write, self.has_active_fault)
+            wait_for(cell.write, self.is_client_held)
             client.kill()
         client.communicate(timeout=TIMEOUT_SECONDS)
         faults = json.loads(self.squall("fault", "list", "-o", "json"))
         report = self.squall("fault", "heal", "--all") + fault.communicate(timeout=TIMEOUT_SECONDS)[0]
-        # The cut only holds a client until it is killed, which can be before anything is sent.
-        if any(fault["armed"] for fault in faults) or ("no effect" in report and cell.fault != "kill"):
+        if any(fault["armed"] for fault in faults) or "no effect" in report:
             message = f"{cell}: the fault found nothing to hit: {report}"
             raise RuntimeError(message)
         objects = self.objects()
