@@ -207,11 +207,13 @@ impl RaftApi for RaftService {
 impl RaftService {
     /// Fails unless this member may handle a Raft message.
     fn check_enrolled(&self) -> Result<(), Status> {
-        let membership = self.member.raft().server_metrics().borrow_watched().membership_config.clone();
+        let metrics = self.member.raft().server_metrics().borrow_watched().clone();
+        let membership = &metrics.membership_config;
         // No member writes to a group that has never had a second one. So this founder has lost its data, and has founded
-        // another group while the members of its old one were away.
+        // another group while the members of its old one were away. A new member sees the same first group while it
+        // catches up, but is not part of it.
         let is_first = membership.log_id().is_some_and(|id| id.index == 0);
-        match is_first && membership.nodes().count() == 1 {
+        match is_first && membership.nodes().map(|(id, _)| *id).eq([metrics.id]) {
             true => self.member.enrollment().reject(),
             false => self.member.enrollment().check_message(),
         }

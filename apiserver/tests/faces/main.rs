@@ -6,6 +6,7 @@
 mod accounts;
 mod aggregation;
 mod contention;
+mod enrollment;
 mod pod_server;
 mod proxy;
 mod server;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,6 +43,25 @@ impl Network for EmptyNetwork {
     }
 }
 
+pub const FOUNDER_URL: &str = "https://127.0.0.1:1";
+
+/// Starts a member in an empty directory. Member 1 founds a group alone, and any other waits to be added.
+pub async fn start_member(id: u64, dir: &Path) -> Member {
+    let config = Config {
+        id,
+        dir: DataDirectory::open(Arc::new(LocalDisk), dir, id, Origin::New).unwrap(),
+        initial_members: BTreeMap::from_iter((id == 1).then(|| (1, FOUNDER_URL.to_owned()))),
+        peers: vec![FOUNDER_URL.to_owned()],
+        network: Arc::new(EmptyNetwork),
+        link_port: None,
+        heartbeat: Duration::from_millis(50),
+        election: (Duration::from_millis(100), Duration::from_millis(200)),
+        log: LogLimits::default(),
+        skips_log: false,
+    };
+    Member::start(config).await.unwrap()
+}
+
 /// An apiserver whose Raft group has one member.
 pub struct Server {
     pub registry: Registry,
@@ -53,23 +73,10 @@ pub struct Server {
 impl Server {
     pub async fn start() -> Self {
         let dir = tempfile::tempdir().unwrap();
-        let network: Arc<dyn Network> = Arc::new(EmptyNetwork);
-        let config = Config {
-            id: 1,
-            dir: DataDirectory::open(Arc::new(LocalDisk), dir.path(), 1, Origin::New).unwrap(),
-            initial_members: BTreeMap::from([(1, "https://127.0.0.1:1".to_owned())]),
-            peers: vec!["https://127.0.0.1:1".to_owned()],
-            network: network.clone(),
-            link_port: None,
-            heartbeat: Duration::from_millis(50),
-            election: (Duration::from_millis(100), Duration::from_millis(200)),
-            log: LogLimits::default(),
-            skips_log: false,
-        };
-        let member = Member::start(config).await.unwrap();
+        let member = start_member(1, dir.path()).await;
         let range = Range::parse("127.64.0.0/20").unwrap();
         let tokens = Tokens::from_key(&rcgen::KeyPair::generate().unwrap().serialize_der()).unwrap();
-        let registry = Registry::new(member, network, range, squall_platform::time::now, None)
+        let registry = Registry::new(member, Arc::new(EmptyNetwork), range, squall_platform::time::now, None)
             .with_front_proxy(Some(FrontProxy::derive(&tokens).unwrap()))
             .with_tokens(Some(tokens));
         while registry.bootstrap().await.is_err() {
