@@ -47,6 +47,14 @@ def key_order(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
     return ours, replace(theirs, stdout=stdout, objects=objects)
 
 
+def emptied_map(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
+    """Remove the empty map that kubectl prints after it has removed the last label or annotation."""
+    field = {"label": "labels", "annotate": "annotations"}.get(step.command)
+    if field is None:
+        return ours, theirs
+    return ours, replace(theirs, stdout=re.sub(rf'(?m)^ *"?{field}"?: \{{\}},?\n', "", theirs.stdout))
+
+
 def forgotten_marks(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
     """Remove the separators and the notes of a dry run that kubectl forgets."""
     forgets = ("label", "patch", "apply view-last-applied", "rollout pause", "rollout resume", "rollout restart")
@@ -120,6 +128,7 @@ def accidents(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
         or (step.command.startswith("rollout ") and re.search(r'no kind "\w+List" is registered', theirs.stderr))
         or (ours.stdout and "couldn't find any field" in theirs.stderr and is_table(step))
         or (theirs.code == 0 and "no last-applied-configuration annotation" in ours.stderr)
+        or (step.command == "rollout history" and theirs.code == 0 and "error executing jsonpath" in ours.stderr)
     )
     return theirs if is_meant else ours, theirs
 
@@ -127,7 +136,7 @@ def accidents(step: Step, ours: Outcome, theirs: Outcome) -> Pair:
 RULES: dict[str, Callable[[Step, Outcome, Outcome], Pair]] = {
     rule.__name__.replace("_", "-"): rule
     for rule in (
-        *(change_annotation, key_order, forgotten_marks, diff_format),
+        *(change_annotation, key_order, emptied_map, forgotten_marks, diff_format),
         *(undo_diff, usage_code, forced_replacement, early_refusal, accidents),
     )
 }
@@ -157,5 +166,7 @@ def _remove_entry(lines: list[str], index: int, *, is_diff: bool) -> None:
         end += 1
     del lines[index : end + (lines[index].endswith("{\n"))]
     index -= bool(re.match(r'[ +-]*"?\."?: \{\}', lines[index - 1])) and depth(index) < level
-    if depth(index - 1) < level and depth(index + bool(re.match(r'[ +-]*"?\."?:', lines[index]))) < level:
+    # A hunk of a diff can start in the middle of a map.
+    is_first = depth(index - 1) < level and not lines[index - 1].startswith("@@")
+    if is_first and depth(index + bool(re.match(r'[ +-]*"?\."?:', lines[index]))) < level:
         _remove_entry(lines, index - 1, is_diff=is_diff)
