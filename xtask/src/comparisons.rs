@@ -11,16 +11,18 @@ const REAL_NODES: Need = Need {
     is_provided: false,
 };
 
-pub fn kubectl() -> Step {
-    let line = "tests/compare/run kubectl {ci}/squall --kubectl target/kubectl/1.36/bin/kubectl";
+/// Returns the comparison of kubeconfig forms, for the `squall` in the directory `binaries`.
+pub fn kubectl(binaries: &str) -> Step {
+    let line = format!("tests/compare/run kubectl {binaries}/squall --kubectl target/kubectl/1.36/bin/kubectl");
     let needs = [kubectl_binary(), Need::OPENSSL, Need::PYTHON, Need::USER_NAMESPACES];
     Step::new("kubeconfig forms, compared with kubectl", [line]).needing(&needs)
 }
 
 /// Returns the comparison of `count` generated commands.
-pub fn commands(count: usize) -> Step {
-    let line =
-        format!("tests/compare/run commands {{ci}}/squall --kubectl target/kubectl/1.36/bin/kubectl --count {count}");
+pub fn commands(binaries: &str, count: usize) -> Step {
+    let line = format!(
+        "tests/compare/run commands {binaries}/squall --kubectl target/kubectl/1.36/bin/kubectl --count {count}"
+    );
     Step::new("generated commands, compared with kubectl", [line]).needing(&[
         kubectl_binary(),
         Need::OPENSSL,
@@ -33,7 +35,7 @@ fn kubectl_binary() -> Need {
 }
 
 /// Returns the sweeps of `count` deploy scripts with a planted defect, and of as many sound ones.
-pub fn deploy_scripts(count: usize) -> Step {
+fn deploy_scripts(count: usize) -> Step {
     let line = format!("tests/compare/run sweep.scripts {{ci}}/squall --count {count}");
     Step::new("sweeps of generated deploy scripts", [line]).needing(&[Need::PYTHON, Need::USER_NAMESPACES])
 }
@@ -72,7 +74,7 @@ pub fn real() -> Vec<Step> {
     vec![
         porcupine(),
         deploy_scripts(100),
-        commands(3000),
+        commands("{ci}", 3000),
         Step::new("applications, compared with real programs", ["tests/compare/run application {ci}/squall"])
             .needing(&[Need::PYTHON, Need::USER_NAMESPACES]),
         Step::new("controllers, compared with kube-controller-manager", controllers).needing(&[MICROMAMBA]),

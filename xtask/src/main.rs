@@ -25,10 +25,10 @@ const USAGE: &str = r#"usage: ./check [COMMAND | DIRECTORY...]
   quick           "cargo test", and on an optimized build the rule cases and all simulated scenarios
   (nothing)       also the linters and all other suites; installs Helm and kubectl into target/
   lint            only the linters
-  remaining       the suites that .ci/run runs beside "lint", and the comparison with kubectl
+  remaining       what .ci/run adds to "cargo test": the linters, and some suites and comparisons on the same build
   full            everything, with the packages, the other comparisons, rustdoc, the ignored tests, and longer
                   simulations and fuzzing
-  build           only compiles what "remaining" runs
+  build           only compiles the optimized binaries and suites
   suites NAME...  only these suites, on an optimized build
   DIRECTORY       the lints and tests of the crates in a directory, such as crates/manifests, and its rule cases
 

@@ -46,8 +46,8 @@ pub struct Need {
 #[derive(Debug)]
 pub struct Command {
     /// The line is split at the spaces that follow no backslash. In a word, `{ci}` then becomes the directory of the
-    /// optimized binaries, `{root}` the repository, `{work}` a temporary directory, `{day}` the seed of the day, and
-    /// `{path}` the value of `PATH`. A path with `*` becomes the files that match.
+    /// optimized binaries, `{dev}` that of the unoptimized ones, `{root}` the repository, `{work}` a temporary directory,
+    /// `{day}` the seed of the day, and `{path}` the value of `PATH`. A path with `*` becomes the files that match.
     pub line: String,
     pub exit_code: i32,
 }

@@ -17,8 +17,8 @@ const OWN_VARIABLES: [&str; 4] = ["CARGO_PKG_", "CARGO_MANIFEST_", "LD_LIBRARY_P
 /// What all commands of a run share.
 struct Runner {
     root: PathBuf,
-    /// The optimized binaries.
-    ci: PathBuf,
+    /// Cargo's target directory.
+    target: PathBuf,
     work: PathBuf,
     /// The seed of the simulations and the fuzzer.
     day: String,
@@ -31,7 +31,7 @@ pub fn all(plan: &Plan) -> io::Result<Report> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("");
     let today = SystemTime::UNIX_EPOCH.elapsed().map_err(io::Error::other)?.as_secs() / SECONDS_PER_DAY;
     let runner = Runner {
-        ci: root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into())).join("ci"),
+        target: root.join(env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into())),
         work: env::temp_dir().join(format!("squall-check-{}", process::id())),
         day: env::var("SQUALL_DAY").unwrap_or_else(|_| today.to_string()),
         forbids_skips: env::var_os("SQUALL_NO_SKIP").is_some(),
@@ -145,7 +145,8 @@ impl Runner {
     /// Splits and expands a [command line](crate::plan::Command::line).
     fn words(&self, line: &str) -> io::Result<Vec<String>> {
         let values = [
-            ("{ci}", self.ci.display().to_string()),
+            ("{ci}", self.target.join("ci").display().to_string()),
+            ("{dev}", self.target.join("debug").display().to_string()),
             ("{root}", self.root.display().to_string()),
             ("{work}", self.work.display().to_string()),
             ("{day}", self.day.clone()),
@@ -192,7 +193,7 @@ mod tests {
     fn runner(test: &str) -> Runner {
         let work = env::temp_dir().join(format!("squall-check-{}-{test}", process::id()));
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).to_owned();
-        Runner { root, ci: "/my builds".into(), work, day: "7".to_owned(), forbids_skips: false }
+        Runner { root, target: "/my builds".into(), work, day: "7".to_owned(), forbids_skips: false }
     }
 
     fn report(runner: &Runner, stages: Vec<Stage>) -> String {
@@ -206,7 +207,7 @@ mod tests {
     #[test]
     fn words_keep_their_spaces_and_paths_are_expanded() {
         let words = runner("words").words("{ci}/squall a\\ b --seed={day} * ./*/main.rs src/*n.rs").unwrap();
-        let expected = ["/my builds/squall", "a b", "--seed=7", "*", "./src/main.rs"];
+        let expected = ["/my builds/ci/squall", "a b", "--seed=7", "*", "./src/main.rs"];
         assert_eq!(words, [&expected[..], &["src/main.rs", "src/plan.rs", "src/run.rs"]].concat());
     }
 

@@ -1,4 +1,4 @@
-//! The suites that `cargo test` leaves out, and how each runs on the optimized build.
+//! The suites that `cargo test` leaves out, and how each runs.
 
 use crate::plan::{Priority, Stage, Step};
 
@@ -8,16 +8,6 @@ pub struct Suite {
     pub name: &'static str,
     source: Source,
     clock: Clock,
-    /// The part that `.ci/run` has time for.
-    pub in_ci: Part,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Part {
-    Whole,
-    /// The tests with a simulated clock.
-    Simulated,
-    Nothing,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -40,20 +30,20 @@ enum Clock {
 }
 
 pub const ALL: [Suite; 14] = [
-    Suite { name: "rules", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
-    Suite { name: "scenarios", source: Source::Target, clock: Clock::Simulated, in_ci: Part::Whole },
-    Suite { name: "slow_simulations", source: Source::SlowSimulations, clock: Clock::Simulated, in_ci: Part::Whole },
-    Suite { name: "clusters", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
-    Suite { name: "earlier_releases", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
-    Suite { name: "interfaces", source: Source::Target, clock: Clock::Real, in_ci: Part::Whole },
-    Suite { name: "lab", source: Source::Target, clock: Clock::Both, in_ci: Part::Simulated },
-    Suite { name: "rollouts", source: Source::Target, clock: Clock::Real, in_ci: Part::Nothing },
-    Suite { name: "manifests", source: Source::Target, clock: Clock::Both, in_ci: Part::Nothing },
-    Suite { name: "deploys", source: Source::Target, clock: Clock::Real, in_ci: Part::Nothing },
-    Suite { name: "simulation", source: Source::Package("simulation"), clock: Clock::Simulated, in_ci: Part::Whole },
-    Suite { name: "decoders", source: Source::Package("decoders"), clock: Clock::Simulated, in_ci: Part::Whole },
-    Suite { name: "xtask", source: Source::Package("xtask"), clock: Clock::Real, in_ci: Part::Whole },
-    Suite { name: "clients", source: Source::Package("client-tests"), clock: Clock::Real, in_ci: Part::Nothing },
+    Suite { name: "rules", source: Source::Target, clock: Clock::Real },
+    Suite { name: "scenarios", source: Source::Target, clock: Clock::Simulated },
+    Suite { name: "slow_simulations", source: Source::SlowSimulations, clock: Clock::Simulated },
+    Suite { name: "clusters", source: Source::Target, clock: Clock::Real },
+    Suite { name: "earlier_releases", source: Source::Target, clock: Clock::Real },
+    Suite { name: "interfaces", source: Source::Target, clock: Clock::Real },
+    Suite { name: "lab", source: Source::Target, clock: Clock::Both },
+    Suite { name: "rollouts", source: Source::Target, clock: Clock::Real },
+    Suite { name: "manifests", source: Source::Target, clock: Clock::Both },
+    Suite { name: "deploys", source: Source::Target, clock: Clock::Real },
+    Suite { name: "simulation", source: Source::Package("simulation"), clock: Clock::Simulated },
+    Suite { name: "decoders", source: Source::Package("decoders"), clock: Clock::Simulated },
+    Suite { name: "xtask", source: Source::Package("xtask"), clock: Clock::Real },
+    Suite { name: "clients", source: Source::Package("client-tests"), clock: Clock::Real },
 ];
 
 /// Starts the tests of a binary that [`build`] has built. With `SQUALL_BUILT`, they do not start Cargo again.
@@ -105,10 +95,14 @@ pub fn run(suites: &[&Suite], Budget(seconds): Budget) -> Stage {
     Stage { foreground: real, background: vec![(Priority::Low, simulated)], is_essential: false }
 }
 
-/// Like [`run`], with only the part of each suite that `.ci/run` has time for.
-pub fn run_in_ci(suites: &[&Suite], budget: Budget) -> Stage {
-    let whole = Vec::from_iter(suites.iter().copied().filter(|suite| suite.in_ci == Part::Whole));
-    Stage { foreground: run(&whole, budget).foreground, ..run(suites, budget) }
+/// Returns a step that runs tests on the build of `cargo test`, after [`build_unoptimized`].
+pub fn unoptimized(name: &str, selection: &str) -> Step {
+    Step::new(name, [format!("env SQUALL_BUILT=1 cargo test --locked {selection}")])
+}
+
+/// Adds the binaries to the build of `cargo test`.
+pub fn build_unoptimized() -> Stage {
+    Stage::essential(Step::new("the binaries", ["cargo build --locked --bins --test left_out"]))
 }
 
 impl Suite {

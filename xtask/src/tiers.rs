@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::plan::{Plan, Priority, Stage, Step};
-use crate::suites::{self, Budget, CARGO_TEST, Part, Suite};
+use crate::suites::{self, Budget, CARGO_TEST, Suite};
 use crate::{comparisons, lints};
 
 const SHORT: Budget = Budget(20);
@@ -66,12 +66,7 @@ impl Tier {
                 vec![Stage::of(lints), cargo_test(), build, run]
             }
             Self::Lint => vec![Stage::of(lints::all())],
-            Self::Remaining => {
-                let run = suites::run_in_ci(&suites, SHORT);
-                let steps =
-                    [comparisons::kubectl(), comparisons::commands(200), comparisons::deploy_scripts(5), costs()];
-                vec![build, run, Stage::of(steps)]
-            }
+            Self::Remaining => remaining(),
             Self::Full => {
                 let lints = lints::all().into_iter().chain([lints::go_with_kubernetes(), lints::doc_links()]);
                 vec![Stage::of(lints), cargo_test(), build, nightly(&suites), Stage::of(steps_for_a_quiet_machine())]
@@ -86,22 +81,24 @@ impl Tier {
     /// Returns the suites that the tier builds with optimization.
     fn suites(&self) -> Vec<&'static Suite> {
         let is_included = |suite: &&Suite| match self {
-            Self::Cluster | Self::PortableCluster | Self::Lint | Self::Packages(_) => false,
+            Self::Cluster | Self::PortableCluster | Self::Lint | Self::Remaining | Self::Packages(_) => false,
             Self::Quick => ["rules", "scenarios"].contains(&suite.name),
-            Self::Remaining | Self::Build => suite.in_ci != Part::Nothing,
-            Self::Default | Self::Full => true,
+            Self::Default | Self::Full | Self::Build => true,
             Self::Suites(chosen) => chosen.contains(suite),
         };
         suites::ALL.iter().filter(is_included).collect()
     }
 
     fn note(&self, included: &[&Suite]) -> Option<String> {
-        let others = suites::ALL.iter().filter(|suite| !included.contains(suite) || suite.in_ci == Part::Simulated);
+        let others = suites::ALL.iter().filter(|suite| !included.contains(suite));
         let others = Vec::from_iter(others.map(|suite| suite.name)).join(" ");
         match self {
             Self::Cluster => Some("Left to cargo test: the unit tests. It lists the other suites.".to_owned()),
             Self::PortableCluster => Some("Not run: the tests on real processes, which need Linux.".to_owned()),
-            Self::Quick | Self::Remaining => Some(format!("Left to ./check, or to: ./check suites {others}")),
+            Self::Quick => Some(format!("Left to ./check, or to: ./check suites {others}")),
+            Self::Remaining => {
+                Some("Left to ./check: the other suites, and the tests that were filtered out.".to_owned())
+            }
             Self::Default => {
                 Some("Left to ./check full: the packages, the comparisons and the ignored tests.".to_owned())
             }
@@ -113,6 +110,21 @@ impl Tier {
 fn cluster(options: &str) -> Stage {
     let line = format!("cargo test --locked --no-fail-fast --test chapter --test demo {options}");
     Stage::of([Step::new("the chapter, the demo and the README", [line])])
+}
+
+/// What `.ci/run` adds to `cargo test`. It reuses that build, because an optimized one takes longer than all these steps.
+fn remaining() -> Vec<Stage> {
+    let real = [
+        // Without optimization, these tests of memory would add half to the time of the suite.
+        suites::unoptimized("clusters", "--test clusters -- --skip resources::unread_ --skip memory::"),
+        suites::unoptimized("earlier_releases", "--test earlier_releases"),
+        suites::unoptimized("xtask", "-p squall -p squall-xtask"),
+        comparisons::kubectl("{dev}"),
+        comparisons::commands("{dev}", 100),
+    ];
+    let simulated = suites::unoptimized("scenarios", "--test scenarios -- --skip every_incident_passes");
+    let lints = Stage { background: vec![(Priority::Low, vec![simulated])], ..Stage::of(lints::all()) };
+    vec![suites::build_unoptimized(), Stage::of(real), lints]
 }
 
 fn steps_for_packages(packages: &[String]) -> Vec<Step> {
@@ -138,7 +150,7 @@ fn nightly(suites: &[&Suite]) -> Stage {
     let targets = "--test clusters --test interfaces --test lab --test manifests --test rollouts";
     let ignored = format!("{CARGO_TEST} {targets} -- --ignored --nocapture --skip {SLOWEST_TEST} --skip {QUIET_TEST}");
     let slowest = format!("{CARGO_TEST} --test interfaces -- --ignored {SLOWEST_TEST}");
-    stage.foreground.push(comparisons::kubectl());
+    stage.foreground.push(comparisons::kubectl("{ci}"));
     stage.foreground.extend(comparisons::real());
     stage.foreground.push(Step::new("ignored tests", [ignored]));
     stage.background.push((Priority::Low, comparisons::simulated()));
@@ -203,10 +215,11 @@ mod tests {
             ("cluster", "--profile ci", false),
             ("quick", "--test scenarios --", true),
             ("quick", "install-tools", false),
-            ("remaining", "--test lab -- simulated", true),
-            ("remaining", "--test rollouts", false),
+            ("remaining", "--test clusters", true),
+            ("remaining", "cargo clippy", true),
+            ("remaining", "--profile ci", false),
+            ("remaining", "{ci}", false),
             ("", "--test rollouts --", true),
-            ("remaining", "--test manifests", false),
             ("", "--test manifests -- simulated", true),
             ("", "--workspace --all-targets", true),
             ("lint", "--workspace --test *", true),
@@ -223,7 +236,7 @@ mod tests {
 
     #[test]
     fn tier_names_the_suites_that_it_leaves_out() {
-        let note = parse("remaining").unwrap().plan().note.unwrap();
-        assert!(note.ends_with("./check suites lab rollouts manifests deploys clients"), "{note}");
+        let note = parse("quick").unwrap().plan().note.unwrap();
+        assert!(note.contains("./check suites slow_simulations clusters ") && !note.contains("rules"), "{note}");
     }
 }
