@@ -114,7 +114,8 @@ fn cluster(options: &str) -> Stage {
 
 /// What `.ci/run` adds to `cargo test`. It reuses that build, because an optimized one takes longer than all these steps.
 fn remaining() -> Vec<Stage> {
-    let real = [
+    let steps = [
+        suites::unoptimized("scenarios", "--test scenarios -- --skip every_incident_passes"),
         // Without optimization, these tests of memory would add half to the time of the suite.
         suites::unoptimized("clusters", "--test clusters -- --skip resources::unread_ --skip memory::"),
         suites::unoptimized("earlier_releases", "--test earlier_releases"),
@@ -122,9 +123,7 @@ fn remaining() -> Vec<Stage> {
         comparisons::kubectl("{dev}"),
         comparisons::commands("{dev}", 100),
     ];
-    let simulated = suites::unoptimized("scenarios", "--test scenarios -- --skip every_incident_passes");
-    let lints = Stage { background: vec![(Priority::Low, vec![simulated])], ..Stage::of(lints::all()) };
-    vec![suites::build_unoptimized(), Stage::of(real), lints]
+    vec![suites::build_unoptimized(), Stage::of(steps), Stage::of(lints::all())]
 }
 
 fn steps_for_packages(packages: &[String]) -> Vec<Step> {
