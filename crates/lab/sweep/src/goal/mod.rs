@@ -33,6 +33,7 @@ pub struct Goal {
     work: Vec<Written>,
     /// The objects that the update deletes.
     deletable: BTreeSet<String>,
+    /// What is stale with both seeds. If only one run has an entry, the update races with its pods, which excuses nothing.
     stale: BTreeSet<StaleEntry>,
     /// What is stale only after a repetition.
     stale_after_repetition: BTreeSet<StaleEntry>,
@@ -62,12 +63,13 @@ impl Goal {
         // Beyond that, a repetition may only remove the oldest of the objects that each run adds.
         let pruned = ends_of_runs[2..].iter().flat_map(|it| &it.deletions).filter_map(|it| names.pattern_of(&it.name));
         let deleted = ends_of_runs[..2].iter().flat_map(|it| &it.deletions).map(|it| names.general(&it.name));
-        let stale_in = |runs: &[&Snapshot]| BTreeSet::from_iter(runs.iter().flat_map(|run| stale(run, &names)));
+        let always_stale = &stale(&one.first.objects, &names) & &stale(&other.first.objects, &names);
+        let stale_only_later = repetition.map(|[_, first, second]| &stale(second, &names) - &stale(first, &names));
         Self {
             work: work(&ends_of_runs, &names),
             deletable: deleted.chain(pruned).collect(),
-            stale: stale_in(&ends_of_runs[..2]),
-            stale_after_repetition: &stale_in(&ends_of_runs[2..]) - &stale_in(&ends_of_runs[..2]),
+            stale_after_repetition: &stale_only_later.unwrap_or_default() - &always_stale,
+            stale: always_stale,
             ignored: ignored.to_vec(),
             names,
             ends,

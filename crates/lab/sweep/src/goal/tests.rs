@@ -168,6 +168,21 @@ fn run_must_end_as_the_runs_without_faults_do() {
 }
 
 #[test]
+fn older_configuration_counts_unless_the_update_leaves_it_with_both_seeds() {
+    let [fresh, stale] = ["ConfigMap web v=2; start web", "start web; ConfigMap web v=2"];
+    let run = |update: &str| Run::of(&format!("ConfigMap web v=1; start web; |; {update}"));
+    let actual = run(stale);
+    for lost_races in 0..8 {
+        let [one, other, third] = [1, 2, 4].map(|bit| if lost_races & bit == 0 { fresh } else { stale });
+        let twice = run(&format!("{third}; |; ConfigMap web v=2"));
+        let goal = Goal::new(&run(one), &run(other), Some(&twice), &[]);
+        let differences = goal.differences(&actual.before, &actual.first.objects);
+        assert_eq!(differences.is_empty(), one == stale && other == stale, "{lost_races:03b}: {differences:?}");
+        assert_eq!(goal.changes_of_repetition(), [], "{lost_races:03b}");
+    }
+}
+
+#[test]
 fn colors_may_alternate_but_a_repetition_must_not_undo_the_update() {
     let [blue, green, blue_again] = [
         "ConfigMap blue v=1; Service web to=blue",
