@@ -116,7 +116,7 @@ fn cluster(options: &str) -> Stage {
 fn remaining() -> Vec<Stage> {
     let steps = [
         suites::unoptimized("scenarios", "--test scenarios -- --skip every_incident_passes"),
-        // Without optimization, these tests of memory would add half to the time of the suite.
+        // Without optimization, these tests of memory would nearly double the time of the suite.
         suites::unoptimized("clusters", "--test clusters -- --skip resources::unread_ --skip memory::"),
         suites::unoptimized("earlier_releases", "--test earlier_releases"),
         suites::unoptimized("xtask", "-p squall -p squall-xtask"),
