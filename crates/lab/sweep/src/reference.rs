@@ -77,6 +77,11 @@ impl Sweeper {
         if !changes.is_empty() {
             limits.push(format!("A cell may end as any second run does, even without faults: {}.", listed(&changes)));
         }
+        let flaws = goal.differences(&client.before, &client.first.objects);
+        if !flaws.is_empty() {
+            let flaws = Vec::from_iter(flaws.iter().map(ToString::to_string));
+            limits.push(format!("Even without faults, {}.", listed(&flaws)));
+        }
         update.client.writes = Some(writes_of_client(&main));
         if self.client == ClientKind::Program && settings.timeout.is_none() {
             self.limit_patience(&mut update, main.duration.saturating_sub(client.from), &main.writes);

@@ -21,8 +21,10 @@ pub struct Snapshot {
     pub completed_jobs: Vec<Written>,
     /// The objects that existed at the first snapshot, and have been deleted since.
     pub deletions: Vec<Deletion>,
-    /// The configuration that has changed since running pods have read it.
-    pub stale: BTreeSet<StaleEntry>,
+    /// The configuration that has changed since running pods have read it, and the revision since which the oldest has run.
+    pub stale: BTreeMap<StaleEntry, u64>,
+    /// The revision of the previous snapshot. The first has its own.
+    pub since: u64,
 }
 
 /// An object that a client has written.
@@ -49,7 +51,7 @@ pub fn snapshots(changes: &[Change], revisions: &[u64]) -> Vec<Snapshot> {
     let aliases = Aliases::of(changes, |_, _| false);
     let is_compared = |change: &&Change| is_by_client(change) && (change.is_new || change.controller().is_none());
     let written: BTreeSet<&str> = changes.iter().filter(is_compared).map(|change| &*change.key).collect();
-    let at = |revision: &u64| {
+    let at = |(revision, since): (&u64, &u64)| {
         let changes = &changes[..changes.partition_point(|change| change.revision <= *revision)];
         let (lives, start) = (lives(changes), revisions[0]);
         let exists = |life: &&Life<'_>| !life.last.is_deleted && written.contains(&*life.last.key);
@@ -58,9 +60,10 @@ pub fn snapshots(changes: &[Change], revisions: &[u64]) -> Vec<Snapshot> {
             completed_jobs: lives.iter().filter_map(|life| life.completed_job(start, &aliases)).collect(),
             deletions: lives.iter().filter_map(|life| life.deletion(start, &aliases)).collect(),
             stale: stale::entries(changes, &aliases),
+            since: *since,
         }
     };
-    revisions.iter().map(at).collect()
+    revisions.iter().zip(revisions.first().into_iter().chain(revisions)).map(at).collect()
 }
 
 /// The changes of the object with one UID.

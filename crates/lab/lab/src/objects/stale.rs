@@ -1,7 +1,7 @@
 //! Finds the running pods that have read a ConfigMap or a Secret before it changed. A container reads its environment and
 //! its `subPath` mounts only when it starts. The kubelet refreshes all other mounts.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 use squall_api::{Kind, Object};
@@ -22,6 +22,8 @@ pub struct StaleEntry {
 
 /// What the containers of a pod saw when the last of them started.
 struct Start<'a> {
+    /// The revision at which the pod was first running.
+    since: u64,
     restarts: i64,
     readings: Vec<Reading<'a>>,
 }
@@ -36,8 +38,8 @@ struct Reading<'a> {
 
 type Latest<'a> = BTreeMap<&'a str, &'a Change>;
 
-/// Returns the stale entries after the last of the changes.
-pub fn entries(changes: &[Change], aliases: &Aliases) -> BTreeSet<StaleEntry> {
+/// Returns the stale entries after the last of the changes, each with the revision since which its oldest pod has run.
+pub fn entries(changes: &[Change], aliases: &Aliases) -> BTreeMap<StaleEntry, u64> {
     let (mut latest, mut starts) = (Latest::new(), BTreeMap::<&str, Start<'_>>::new());
     for change in changes {
         let key = &*change.key;
@@ -45,7 +47,8 @@ pub fn entries(changes: &[Change], aliases: &Aliases) -> BTreeSet<StaleEntry> {
         if change.is_deleted || !is_running || !change.meta("deletionTimestamp").is_empty() {
             starts.remove(key);
         } else if starts.get(key).is_none_or(|start| start.restarts != restarts(change)) {
-            starts.insert(key, Start { restarts: restarts(change), readings: readings(change, &latest) });
+            let since = starts.get(key).map_or(change.revision, |start| start.since);
+            starts.insert(key, Start { since, restarts: restarts(change), readings: readings(change, &latest) });
         }
         match change.is_deleted {
             true => latest.remove(key),
@@ -53,7 +56,7 @@ pub fn entries(changes: &[Change], aliases: &Aliases) -> BTreeSet<StaleEntry> {
         };
     }
     let by_uid: Latest<'_> = latest.values().map(|change| (change.meta("uid"), *change)).collect();
-    let mut stale = BTreeSet::new();
+    let mut stale = BTreeMap::new();
     for (pod, start) in &starts {
         let controller = |change: &&Change| by_uid.get(change.controller()?["uid"].as_str()?).copied();
         // References can form a cycle.
@@ -63,11 +66,11 @@ pub fn entries(changes: &[Change], aliases: &Aliases) -> BTreeSet<StaleEntry> {
             let Some(now) = latest.get(store_key.as_str()) else { continue };
             let (old, new) = (seen.map(data).unwrap_or_default(), data(now));
             let read = old.keys().chain(new.keys()).filter(|key| entry.as_deref().is_none_or(|entry| entry == **key));
-            stale.extend(read.filter(|key| old.get(*key) != new.get(*key)).map(|key| StaleEntry {
-                workload: workload.clone(),
-                object: aliases.object_name(now),
-                key: (*key).to_owned(),
-            }));
+            for key in read.filter(|key| old.get(*key) != new.get(*key)) {
+                let (workload, object, key) = (workload.clone(), aliases.object_name(now), (*key).to_owned());
+                let since = stale.entry(StaleEntry { workload, object, key }).or_insert(start.since);
+                *since = start.since.min(*since);
+            }
         }
     }
     stale

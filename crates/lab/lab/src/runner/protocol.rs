@@ -92,7 +92,7 @@ wire_struct! {
     ClientRecord { from, to, lag, before, first, overlapped, second }
     Attempt { failure, settled_at, objects, has_written, refused_creations }
     Overlapped { failure }
-    Snapshot { objects, completed_jobs, deletions, stale }
+    Snapshot { objects, completed_jobs, deletions, stale, since }
     Written { name, values }
     Deletion { name, is_loss }
     StaleEntry { workload, object, key }

@@ -8,6 +8,7 @@ mod groups;
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeBounds;
 
 use squall_lab::objects::{Snapshot, StaleEntry, Written};
 use squall_lab::runner::ClientRecord;
@@ -33,7 +34,7 @@ pub struct Goal {
     work: Vec<Written>,
     /// The objects that the update deletes.
     deletable: BTreeSet<String>,
-    /// What is stale with both seeds. If only one run has an entry, the update races with its pods, which excuses nothing.
+    /// What the update changes without restarting the pods that have read it. A pod that it starts too early has no excuse.
     stale: BTreeSet<StaleEntry>,
     /// What is stale only after a repetition.
     stale_after_repetition: BTreeSet<StaleEntry>,
@@ -63,8 +64,9 @@ impl Goal {
         // Beyond that, a repetition may only remove the oldest of the objects that each run adds.
         let pruned = ends_of_runs[2..].iter().flat_map(|it| &it.deletions).filter_map(|it| names.pattern_of(&it.name));
         let deleted = ends_of_runs[..2].iter().flat_map(|it| &it.deletions).map(|it| names.general(&it.name));
-        let always_stale = &stale(&one.first.objects, &names) & &stale(&other.first.objects, &names);
-        let stale_only_later = repetition.map(|[_, first, second]| &stale(second, &names) - &stale(first, &names));
+        let in_older_pods = |snapshot: &Snapshot| stale(snapshot, ..=snapshot.since, &names);
+        let always_stale = &in_older_pods(&one.first.objects) & &in_older_pods(&other.first.objects);
+        let stale_only_later = repetition.map(|[_, first, second]| &in_older_pods(second) - &stale(first, .., &names));
         Self {
             work: work(&ends_of_runs, &names),
             deletable: deleted.chain(pruned).collect(),
@@ -218,7 +220,8 @@ impl Goal {
     }
 
     fn newly_stale(&self, before: &Snapshot, after: &Snapshot) -> impl Iterator<Item = Difference> {
-        let entries = &(&stale(after, &self.names) - &stale(before, &self.names)) - &self.stale;
+        let inherited = &stale(before, .., &self.names) & &stale(after, ..=before.since, &self.names);
+        let entries = &(&stale(after, .., &self.names) - &inherited) - &self.stale;
         let is_compared = |it: &StaleEntry| {
             !self.stale_after_repetition.contains(it) && !self.is_ignored(&it.object, &format!(".data.{}", it.key))
         };
@@ -249,13 +252,14 @@ fn names_in(snapshot: &Snapshot) -> Names<'_> {
     snapshot.objects.iter().chain(&snapshot.completed_jobs).map(|object| object.name.as_str()).collect()
 }
 
-fn stale(snapshot: &Snapshot, names: &InventedNames) -> BTreeSet<StaleEntry> {
+/// Returns the stale entries whose oldest pod has started at one of these revisions.
+fn stale(snapshot: &Snapshot, started: impl RangeBounds<u64>, names: &InventedNames) -> BTreeSet<StaleEntry> {
     let general = |StaleEntry { workload, object, key }: &StaleEntry| StaleEntry {
         workload: names.general(workload),
         object: names.general(object),
         key: key.clone(),
     };
-    snapshot.stale.iter().map(general).collect()
+    snapshot.stale.iter().filter(|(_, since)| started.contains(since)).map(|(entry, _)| general(entry)).collect()
 }
 
 /// Returns the Jobs that have completed in the first two of the runs, with the fields on which all runs agree.

@@ -168,18 +168,40 @@ fn run_must_end_as_the_runs_without_faults_do() {
 }
 
 #[test]
-fn older_configuration_counts_unless_the_update_leaves_it_with_both_seeds() {
-    let [fresh, stale] = ["ConfigMap web v=2; start web", "start web; ConfigMap web v=2"];
-    let run = |update: &str| Run::of(&format!("ConfigMap web v=1; start web; |; {update}"));
-    let actual = run(stale);
-    for lost_races in 0..8 {
-        let [one, other, third] = [1, 2, 4].map(|bit| if lost_races & bit == 0 { fresh } else { stale });
-        let twice = run(&format!("{third}; |; ConfigMap web v=2"));
-        let goal = Goal::new(&run(one), &run(other), Some(&twice), &[]);
-        let differences = goal.differences(&actual.before, &actual.first.objects);
-        assert_eq!(differences.is_empty(), one == stale && other == stale, "{lost_races:03b}: {differences:?}");
-        assert_eq!(goal.changes_of_repetition(), [], "{lost_races:03b}");
+fn pod_that_the_update_starts_too_early_has_no_excuse() {
+    let order = |is_stale, value| {
+        [format!("ConfigMap web v={value}; start web"), format!("start web; ConfigMap web v={value}")]
+            [usize::from(is_stale)]
+        .clone()
+    };
+    for lost_races in 0..32 {
+        let [install, one, other, first, second] = [1, 2, 4, 8, 16].map(|bit| lost_races & bit != 0);
+        let run = |update: String| Run::of(&format!("ConfigMap web v=0; {}; |; {update}", order(install, 1)));
+        let twice = run(format!("{}; |; {}", order(first, 2), order(second, 3)));
+        let goal = Goal::new(&run(order(one, 2)), &run(order(other, 2)), Some(&twice), &[]);
+        for is_stale in [false, true] {
+            let actual = run(order(is_stale, 2));
+            let differences = goal.differences(&actual.before, &actual.first.objects);
+            assert_eq!(differences.len(), usize::from(is_stale), "{lost_races:05b}: {differences:?}");
+        }
+        assert_eq!(goal.changes_of_repetition(), [], "{lost_races:05b}");
     }
+}
+
+#[test]
+fn update_may_change_a_configuration_without_restarting_its_pods() {
+    let install = "ConfigMap web v=1; start web";
+    for (install, update, actual) in [
+        (install, "ConfigMap web v=2", "ConfigMap web v=2"),
+        (install, "ConfigMap web v=2", "start web; ConfigMap web v=2"),
+        ("ConfigMap web v=0; start web; ConfigMap web v=1", "ConfigMap new", "ConfigMap new"),
+    ] {
+        assert_eq!(judge(install, update, actual, &[]), "", "{update}: {actual}");
+    }
+    // The next version finds the pods that the update has started.
+    let both = Run::of(&format!("{install}; |; ConfigMap web v=2; start web; |; ConfigMap web v=3"));
+    let both = ClientRecord { first: both.second.clone().unwrap(), ..both };
+    assert_eq!(Goal::new(&both, &both, None, &[]).differences(&both.before, &both.first.objects), []);
 }
 
 #[test]
