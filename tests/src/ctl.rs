@@ -159,7 +159,7 @@ impl Ctl {
         // The write fails if the command exits without reading its input.
         drop(stdin.write_all(input.as_bytes()).await);
         drop(stdin);
-        Output::collect(child).await
+        Output::collect(child).await.with_context(|| format!("ctl {args}"))
     }
 }
 
