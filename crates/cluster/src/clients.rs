@@ -284,6 +284,18 @@ impl ClientProcess {
         lines.map_while(Result::ok).find(|line| line.starts_with("error: "))
     }
 
+    /// Returns the line that says why a command has failed. That is its last, unless advice follows the error.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn failure_line(&self) -> String {
+        const ERROR_PREFIXES: [&str; 4] = ["error: ", "Error from server", "Unable to connect", "The connection to"];
+        const TAIL_BYTES: u64 = 64 << 10;
+        const MAX_ADVICE_LINES: usize = 4;
+        let text = self.tail(TAIL_BYTES).unwrap_or_default();
+        let is_error = |line: &&str| ERROR_PREFIXES.iter().any(|prefix| line.starts_with(prefix));
+        text.lines().rev().take(MAX_ADVICE_LINES + 1).find(is_error).map_or_else(|| self.last_line(), str::to_owned)
+    }
+
     /// Returns the last non-blank line of the output.
     #[must_use]
     pub fn last_line(&self) -> String {

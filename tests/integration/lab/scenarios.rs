@@ -206,6 +206,18 @@ async fn failed_step_stops_its_arm_and_is_reported_with_its_last_line() {
 }
 
 #[tokio::test]
+async fn failed_command_is_reported_with_its_error_and_not_with_the_advice_after_it() {
+    let _serial = SERIAL.lock().await;
+    let update =
+        "  - fault: {cut: {from: client}}\n  - ctl: rolling-update old new --image=web:v2 --request-timeout=1s\n";
+    let in_background = "    as: updater\n  - await: {command: {name: updater, is: stopped}}\n";
+    for rest in ["", in_background] {
+        let run = simulate(&scenario(&format!("{update}{rest}"), "cluster: {links: true}\n")).await;
+        assert_verdict(&run, "fail", &["exited with 1: Unable to connect to the server"]);
+    }
+}
+
+#[tokio::test]
 async fn invalid_image_object_or_node_is_rejected_before_start() {
     let dir = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();

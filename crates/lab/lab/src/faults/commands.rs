@@ -58,7 +58,7 @@ struct TrackedCommand {
 struct ExitStatus {
     /// The exit code, or -1 if a signal killed the process.
     code: i32,
-    /// A description of the exit, with the last line of output.
+    /// A description of the exit, with the error or the last line of output.
     text: String,
 }
 
@@ -73,7 +73,8 @@ impl TrackedCommand {
         if self.exit_status.is_none() {
             let code = self.process.ended().ok().flatten()?;
             let reason = if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with {code}") };
-            self.exit_status = Some(ExitStatus { code, text: format!("{reason}: {}", self.process.last_line()) });
+            let line = if code > 0 { self.process.failure_line() } else { self.process.last_line() };
+            self.exit_status = Some(ExitStatus { code, text: format!("{reason}: {line}") });
         }
         self.exit_status.as_ref()
     }

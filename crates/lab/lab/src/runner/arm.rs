@@ -15,6 +15,7 @@ use tokio::sync::{oneshot, watch};
 use super::arm_state::{ArmState, TimeLimitExceeded, ToleratedFailure, Unmet, UserActivity, time_limit_of};
 use super::blocked::{self, Blocked, Workload};
 use super::client::ClientRun;
+use super::command_exit::shows_timeout;
 use super::diagnosis::diagnose;
 use super::drain::{self, Scheduling};
 use super::expectation;
@@ -240,7 +241,11 @@ impl ArmRunner {
                 Err(timeout_error(format!("waited {within:?} for: {condition}; last seen: {actual}{why}"), *within))
             }
             Prospect::NeedsChange | Prospect::Impossible => {
-                bail!("the condition can no longer hold: {condition}; {actual}{why}")
+                let text = format!("the condition can no longer hold: {condition}; {actual}{why}");
+                match shows_timeout(&actual, self.state.commands.exited().into_values()) {
+                    true => Err(timeout_error(text, Duration::ZERO)),
+                    false => bail!(text),
+                }
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Waits for a `squall` command to exit, and distinguishes a timeout from other failures.
 //!
-//! As with kubectl, the exit code is 1 in both cases. Only the last line of output tells them apart.
+//! As with kubectl, the exit code is 1 in both cases. Only the error message tells them apart.
 
 use anyhow::bail;
 use squall_cluster::ClientProcess;
@@ -10,7 +10,8 @@ use super::arm_state::{TimeLimitExceeded, ToleratedFailure};
 use crate::scenario::Exit;
 
 /// The phrases with which kubectl and Kubernetes report a timeout. Squall reproduces their messages exactly.
-const KUBERNETES_TIMEOUT_PHRASES: [&str; 3] = ["timed out", "deadline", "did not complete within"];
+const KUBERNETES_TIMEOUT_PHRASES: [&str; 4] =
+    ["timed out", "deadline", "did not complete within", "Unable to connect to the server"];
 
 /// Waits for a command to exit and checks its exit code.
 pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exit) -> anyhow::Result<()> {
@@ -29,7 +30,7 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
         return Ok(());
     }
     // A usage error ends with a hint.
-    let last = process.error_line().filter(|_| code == 2).unwrap_or_else(|| process.last_line());
+    let last = process.error_line().filter(|_| code == 2).unwrap_or_else(|| process.failure_line());
     let text = format!("{line} exited with {code}: {last}");
     if expected == Exit::Any {
         return Err(ToleratedFailure(text).into());
@@ -37,7 +38,13 @@ pub async fn wait_for_exit(mut process: ClientProcess, line: &str, expected: Exi
     if reports_timeout(&last) { Err(TimeLimitExceeded { text, limit: start.elapsed() }.into()) } else { bail!(text) }
 }
 
-/// Returns whether the last line of a failed command reports a timeout.
+/// Returns whether the `state` that fails a condition is that a background command has timed out. `exits` describe how
+/// such commands have ended.
+pub fn shows_timeout(state: &str, exits: impl IntoIterator<Item = String>) -> bool {
+    exits.into_iter().any(|exit| state.contains(&exit) && reports_timeout(&exit))
+}
+
+/// Returns whether the error of a failed command reports a timeout.
 fn reports_timeout(line: &str) -> bool {
     // Take the message from the client's error type, so that this check still works if the message is reworded.
     let no_response =
@@ -63,5 +70,18 @@ mod tests {
         assert!(reports_timeout("error: deployment \"web\" exceeded its progress deadline"));
         assert!(reports_timeout(&format!("Error from server: {}", squall_api::Error::no_quorum().status.message)));
         assert!(!reports_timeout("Error from server (NotFound): deployments.apps \"web\" not found"));
+    }
+
+    #[test]
+    fn only_the_command_that_fails_a_condition_can_make_it_a_timeout() {
+        let late = "exited with 1: Unable to connect to the server: no response in time";
+        let wrong = "exited with 1: error: no such controller";
+        for (state, is_timeout) in [
+            (format!("one {late}"), true),
+            (format!("other {wrong}"), false),
+            ("a request timed out".to_owned(), false),
+        ] {
+            assert_eq!(shows_timeout(&state, [late, wrong].map(str::to_owned)), is_timeout, "{state}");
+        }
     }
 }
