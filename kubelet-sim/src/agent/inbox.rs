@@ -6,6 +6,7 @@ use squall_api::core::v1::Pod;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::sync::mpsc;
 
+use super::status_write::StatusWrite;
 use crate::lifecycle::{ProbeReport, PullFailure, ResizeReport, StartError};
 
 /// The sender of a worker's queue. Messages are boxed because a channel preallocates space for many of them.
@@ -31,4 +32,6 @@ pub enum Message {
     Resized(ResizeReport),
     /// A probe has a result.
     Probed(ProbeReport),
+    /// A write of the pod's status has ended.
+    StatusWritten(StatusWrite),
 }

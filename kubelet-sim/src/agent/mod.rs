@@ -34,6 +34,7 @@ mod runtime_health;
 mod service;
 pub(crate) mod services;
 pub(crate) mod status_permits;
+mod status_write;
 mod tasks;
 mod tokens;
 pub(crate) mod volumes;

@@ -300,7 +300,7 @@ pub fn refresh(inbox: &Inbox, context: WorkerContext, pod: Arc<Pod>, pod_ip: Str
 }
 
 /// Runs `work` in a task that is cancelled when the worker stops, so a stopped kubelet has no further effects.
-fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
+pub fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
     // Box the future, or the task would reserve space for it twice.
     let inbox = inbox.clone();
     let work = Box::pin(work);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use squall_api::core::v1::{Container, Pod};
+use squall_api::core::v1::{Container, Pod, PodStatus};
 use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::kinds::is_pod_terminal;
 use squall_api::meta::parse_resource_version;
@@ -21,19 +21,17 @@ use super::inbox::{Inbox, Message};
 use super::probe_tasks::ProbeTasks;
 use super::refresh::next_refresh;
 use super::relist::Relist;
-use super::status_permits::{StatusPermit, Ticket, with_permit};
+use super::status_permits::{StatusPermit, Ticket};
+use super::status_write::{self, RETRY_DELAY, StatusWrite};
 use super::tasks::{ContainerTask, container_reference, refresh};
 use crate::catalog::ImageKind;
 use crate::lifecycle::{
     Action, Addresses, ContainerView, PodEvent, PodResize, ProbeKind, ReadinessRule, Views, all_containers, decide,
     with_ephemeral, with_reported_resources,
 };
-use crate::volumes::sources::without_token_volume;
 
 /// Maximum number of messages queued for a worker.
 const QUEUE_CAPACITY: usize = 256;
-/// Delay before a failed report is retried.
-const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// Starts the worker of a pod. If `rejection` is set, the worker reports the rejection and the pod never runs.
 pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>) -> (Inbox, JoinHandle<()>) {
@@ -65,6 +63,8 @@ pub fn start(context: WorkerContext, pod: Arc<Pod>, rejection: Option<Rejection>
         inbox,
         recorded,
         ticket,
+        is_writing: false,
+        accepted: None,
         refresh_at,
         finished: false,
     };
@@ -94,9 +94,13 @@ struct Worker {
     mounted_at: tokio::time::Instant,
     address: Option<String>,
     inbox: Inbox,
-    /// The events recorded since the status was last written.
+    /// The events that the last sync has yielded.
     recorded: Vec<PodEvent>,
     ticket: Ticket,
+    /// Whether a write of the status is in flight.
+    is_writing: bool,
+    /// The status that has been written since the last sync.
+    accepted: Option<Box<PodStatus>>,
     /// The time of the next volume refresh, or `None` if the pod's volumes cannot change.
     refresh_at: Option<tokio::time::Instant>,
     finished: bool,
@@ -193,10 +197,15 @@ impl Worker {
                     self.relist.verdict_changed();
                 }
             }
+            Message::StatusWritten(StatusWrite { pod, accepted }) => {
+                pod.into_iter().for_each(|pod| self.on_pod_change(pod));
+                self.is_writing = false;
+                self.accepted = accepted;
+            }
         }
     }
 
-    /// Accepts a pod from the watch, unless that version is older than the one that the worker already has.
+    /// Accepts a pod from the apiserver, unless that version is older than the one that the worker already has.
     fn on_pod_change(&mut self, pod: Arc<Pod>) {
         let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
@@ -304,7 +313,9 @@ impl Worker {
     /// Plans and performs the next actions, and reports the status. Returns the time of the next sync.
     async fn sync(&mut self, permit: Option<StatusPermit>) -> Option<tokio::time::Instant> {
         if let Some(rejection) = self.rejection.take() {
-            if self.report(rejection.status(&self.pod.status)).await {
+            let result = status_write::write(&self.context, &self.pod, rejection.status(&self.pod.status)).await;
+            result.pod.into_iter().for_each(|pod| self.on_pod_change(pod));
+            if result.accepted.is_some() {
                 self.record(rejection.event());
             } else {
                 self.rejection = Some(rejection);
@@ -324,37 +335,45 @@ impl Worker {
         for action in &decision.actions {
             self.act(action);
         }
-        for event in decision.events {
-            // Events are derived from the stored status, so each sync yields the same events until the new status is
-            // written. Record each event only once.
-            if !self.recorded.contains(&event) {
-                self.record(event.clone());
-                self.recorded.push(event);
-            }
+        // Events are derived from the stored status, so each sync yields the same events until the new status is
+        // written. Record each event only once.
+        for event in decision.events.iter().filter(|event| !self.recorded.contains(event)) {
+            self.record(event.clone());
         }
+        self.recorded = decision.events;
         let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
         let retry = self.resize.is_deferred().then(|| self.context.timing.seconds(1));
-        let wake = wait.into_iter().chain(retry).min().map(|wait| later(tokio::time::Instant::now(), wait));
-        if decision.status != self.pod.status {
-            let Some(permit) = permit.or_else(|| self.ticket.try_acquire(&self.context.permits)) else { return wake };
-            if !with_permit(permit, &self.context.link.clone(), self.report(decision.status)).await {
-                return Some(later(tokio::time::Instant::now(), RETRY_DELAY));
-            }
+        let restart = decision.actions.contains(&Action::Restart).then_some(Duration::ZERO);
+        let wait = wait.into_iter().chain(retry).chain(restart).min();
+        let wake = wait.map(|wait| later(tokio::time::Instant::now(), wait));
+        if !self.report(decision.status, permit) {
+            return wake;
         }
-        self.recorded.clear();
         if is_pod_terminal(&self.pod) && !self.views.all().iter().any(ContainerView::is_running) {
             // The pod object may remain for a long time, and other pods may be waiting for its volumes.
             self.context.volumes.attached.release(&self.pod.metadata.uid);
             self.context.allocations.lock().release(&self.pod.metadata.uid);
-        }
-        if decision.actions.contains(&Action::Restart) {
-            return Some(tokio::time::Instant::now());
         }
         if decision.actions.contains(&Action::Finish) {
             self.finished = self.finish().await;
             return (!self.finished).then(|| later(tokio::time::Instant::now(), RETRY_DELAY));
         }
         wake
+    }
+
+    /// Returns whether `status` is stored. If not, starts to write it once a permit is free and the last write has ended.
+    fn report(&mut self, status: PodStatus, permit: Option<StatusPermit>) -> bool {
+        if self.is_writing {
+            return false;
+        }
+        if self.accepted.take().is_some_and(|accepted| *accepted == status) || status == self.pod.status {
+            return true;
+        }
+        if let Some(permit) = permit.or_else(|| self.ticket.try_acquire(&self.context.permits)) {
+            status_write::start(&self.inbox, self.context.clone(), permit, self.pod.clone(), status);
+            self.is_writing = true;
+        }
+        false
     }
 
     fn task(&self, index: usize) -> Option<ContainerTask> {
@@ -389,32 +408,6 @@ impl Worker {
                 }
             }
             Action::Restart | Action::Finish => {}
-        }
-    }
-
-    /// Writes the status, and returns whether that succeeded. After a conflict, reads the pod again.
-    async fn report(&mut self, status: squall_api::core::v1::PodStatus) -> bool {
-        let pod = Pod { metadata: self.pod.metadata.clone(), spec: self.pod.spec.clone(), status };
-        let api: Api<Pod> = Api::new(self.context.client.clone(), &pod.metadata.namespace);
-        match api.update_status(pod).await {
-            Ok(pod) => {
-                self.context.log_readiness(&self.pod, &pod);
-                self.set_pod(Arc::new(without_token_volume(pod)));
-                true
-            }
-            Err(error) if error.is(Reason::Conflict) => match api.get(&self.pod.metadata.name).await {
-                Ok(pod) if pod.metadata.uid == self.pod.metadata.uid => {
-                    self.set_pod(Arc::new(without_token_volume(pod)));
-                    false
-                }
-                _ => false,
-            },
-            // The pod was force-deleted. The watch will report the deletion, so there is no need to retry.
-            Err(error) if error.is_not_found() => true,
-            Err(error) => {
-                tracing::debug!(%error, "could not report the pod status");
-                false
-            }
         }
     }
 

@@ -75,6 +75,26 @@ async fn simulated_write_is_not_repeated_after_a_lost_response() {
 }
 
 #[tokio::test]
+#[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
+async fn simulated_containers_restart_on_time_while_their_status_cannot_be_written() {
+    let container = "{name: kubia, image: nginx, livenessProbe: {tcpSocket: {port: 81}, periodSeconds: 2}}";
+    for fault in ["{kill: apiservers}", "{pause: apiservers}", "{cut: {from: node-0}}"] {
+        let workdir = Workdir::new();
+        let pod = format!("{{apiVersion: v1, kind: Pod, metadata: {{name: web}}, spec: {{containers: [{container}]}}}}");
+        std::fs::write(workdir.path().join("pod.yaml"), pod).unwrap();
+        // The next two restarts are due after backoffs of 10 and 20 s.
+        let scenario = format!(
+            "{{name: a, title: b, limit: 5m, cluster: {{nodes: 1}}, arms: [{{name: main, steps: [\
+             {{ctl: 'create -f pod.yaml'}}, {{await: {{restarts: {{count: 1}}}}}}, {{fault: {fault}, name: outage}}, \
+             {{sleep: 60s}}, {{heal: outage}}, {{await: {{restarts: {{count: 3}}}}, within: 10s}}]}}]}}"
+        );
+        std::fs::write(workdir.path().join("a.yaml"), scenario).unwrap();
+        let record = workdir.simulate("chaos run a.yaml --timing k8s").await.records.remove(0);
+        assert_eq!(outcome(&record), "pass", "{fault}: {}", reasons(&record));
+    }
+}
+
+#[tokio::test]
 async fn write_waits_for_a_quorum_on_the_cluster_clock_and_counts_once() -> anyhow::Result<()> {
     let lab = Lab::with_size(3, 1, 0).await?;
     let ctl = lab.ctl()?;
