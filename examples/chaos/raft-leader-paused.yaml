@@ -16,7 +16,8 @@ arms:
   - fault: {pause: raft-leader}
     when: {newReplicaSet: {deployment: kubia, image: "luksa/kubia:v2", replicas: ">=2"}}
     name: frozen
-    for: 3s
+    # An old pod may be terminating, and the nodes must learn of it within its grace period of 3 s.
+    for: 2s
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
   expect:
