@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use squall_api::core::v1::{Pod, PodStatus};
+use squall_api::meta::parse_resource_version;
 use squall_client::{Api, Reason};
 
 use super::context::WorkerContext;
@@ -49,10 +50,7 @@ pub async fn write(context: &WorkerContext, pod: &Pod, status: PodStatus) -> Sta
             (Some(stored), true)
         }
         Err(error) if error.is(Reason::Conflict) => {
-            let is_newer = |stored: &Pod| {
-                stored.metadata.uid == pod.metadata.uid
-                    && stored.metadata.resource_version != pod.metadata.resource_version
-            };
+            let is_newer = |stored: &Pod| stored.metadata.uid == pod.metadata.uid && version(stored) > version(pod);
             (api.get(&pod.metadata.name).await.ok().filter(is_newer), false)
         }
         // The pod was force-deleted. The watch will report the deletion, so there is no need to retry.
@@ -63,4 +61,9 @@ pub async fn write(context: &WorkerContext, pod: &Pod, status: PodStatus) -> Sta
         }
     };
     StatusWrite { pod: stored.map(without_token_volume).map(Arc::new), accepted: is_accepted.then(|| Box::new(status)) }
+}
+
+/// Returns the resource version of a pod as a number.
+pub fn version(pod: &Pod) -> u64 {
+    parse_resource_version(&pod.metadata.resource_version).unwrap_or(0)
 }

@@ -6,7 +6,6 @@ use std::time::Duration;
 use squall_api::core::v1::{Container, Pod, PodStatus};
 use squall_api::event_record::{EventRecord, ObjectId};
 use squall_api::kinds::is_pod_terminal;
-use squall_api::meta::parse_resource_version;
 use squall_api::timing::later;
 use squall_client::{Api, DeleteParams, Reason};
 use squall_platform::task::{self, JoinHandle};
@@ -22,7 +21,7 @@ use super::probe_tasks::ProbeTasks;
 use super::refresh::next_refresh;
 use super::relist::Relist;
 use super::status_permits::{StatusPermit, Ticket};
-use super::status_write::{self, RETRY_DELAY, StatusWrite};
+use super::status_write::{self, RETRY_DELAY, StatusWrite, version};
 use super::tasks::{ContainerTask, container_reference, refresh};
 use crate::catalog::ImageKind;
 use crate::lifecycle::{
@@ -207,7 +206,6 @@ impl Worker {
 
     /// Accepts a pod from the apiserver, unless that version is older than the one that the worker already has.
     fn on_pod_change(&mut self, pod: Arc<Pod>) {
-        let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
             let new = &pod.metadata;
             let old = &self.pod.metadata;
