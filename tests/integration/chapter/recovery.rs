@@ -80,7 +80,8 @@ async fn simulated_containers_restart_on_time_while_their_status_cannot_be_writt
     let container = "{name: kubia, image: nginx, livenessProbe: {tcpSocket: {port: 81}, periodSeconds: 2}}";
     for fault in ["{kill: apiservers}", "{pause: apiservers}", "{cut: {from: node-0}}"] {
         let workdir = Workdir::new();
-        let pod = format!("{{apiVersion: v1, kind: Pod, metadata: {{name: web}}, spec: {{containers: [{container}]}}}}");
+        let pod =
+            format!("{{apiVersion: v1, kind: Pod, metadata: {{name: web}}, spec: {{containers: [{container}]}}}}");
         std::fs::write(workdir.path().join("pod.yaml"), pod).unwrap();
         // The next two restarts are due after backoffs of 10 and 20 s.
         let scenario = format!(
