@@ -327,3 +327,17 @@ async fn api_faults_have_the_configured_effect() {
         );
     }
 }
+
+/// The clients and the condition both read the requests and the state of the cluster, from different threads.
+#[tokio::test]
+async fn condition_on_requests_does_not_deadlock_with_busy_clients() {
+    let _serial = SERIAL.lock().await;
+    let workdir = Workdir::new();
+    let scenario = "{name: a, title: b, cluster: {apiservers: 1, controllerManagers: 1, nodes: 1}, arms: [{name: main, \
+        steps: [{ctl: 'create deployment web --image=luksa/kubia:v1'}, {ctl: 'expose deployment web --port=8080'}, \
+        {await: settled}, {load: {service: web, clients: 8, connections: kept, pause: 0s}}], \
+        expect: [{that: {all: [{requests: {failed: 0%}}]}, stays: 10s}]}]}";
+    std::fs::write(workdir.path().join("a.yaml"), scenario).unwrap();
+    let record = workdir.run_on_processes("chaos run a.yaml").await.records.remove(0);
+    assert_eq!(outcome(&record), "pass", "{}", reasons(&record));
+}

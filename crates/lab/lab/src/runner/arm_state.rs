@@ -153,7 +153,10 @@ impl ArmState {
 
     /// Checks a condition against the current state.
     pub fn check(&self, condition: &Condition) -> Result<(), Unmet> {
+        // Read the requests before the state, because their clients lock the state while they hold the log of requests.
         let Tally { by_version: responses, failed, .. } = self.runner.tally(&self.name);
+        let response_times =
+            if condition.needs_response_times() { self.runner.response_times(&self.name) } else { Vec::new() };
         let commands = self.commands.states();
         let exited = self.commands.exited();
         let namespace = &self.namespace;
@@ -175,7 +178,7 @@ impl ArmState {
                 failed,
                 acknowledged,
                 exited,
-                response_times: &|| self.runner.response_times(&self.name),
+                response_times,
             };
             condition
                 .holds(&observation)

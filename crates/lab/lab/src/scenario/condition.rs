@@ -151,7 +151,7 @@ impl Condition {
             Self::RolledOut(rollout) => rollout.holds(observed),
             Self::ArgoRollout(rollout) => rollout.holds(observed),
             Self::Job(job) => job.holds(observed),
-            Self::Requests(limits) => limits.check(observed.failed, (observed.response_times)()),
+            Self::Requests(limits) => limits.check(observed.failed, observed.response_times.clone()),
             Self::Settled => pending_work(observed.world, Some(observed.namespace)).map_or(Ok(()), Err),
             Self::AllSettled { .. } => pending_work(observed.world, None).map_or(Ok(()), Err),
             Self::Jobs(jobs) => jobs.holds(observed),

@@ -29,8 +29,8 @@ pub struct Observation<'a> {
     pub responses: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
-    /// Returns the time that each successful request has taken.
-    pub response_times: &'a dyn Fn() -> Vec<Duration>,
+    /// The time that each successful request has taken, if the condition needs it.
+    pub response_times: Vec<Duration>,
     /// The number of acknowledged writes by the checkers, which are the clients that test the store's consistency.
     pub acknowledged: u64,
     /// The commands that have exited and will not be restarted, with a description of each exit.

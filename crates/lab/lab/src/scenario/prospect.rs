@@ -101,6 +101,16 @@ impl Condition {
         }
     }
 
+    /// Returns whether the condition needs the response time of every request.
+    #[must_use]
+    pub fn needs_response_times(&self) -> bool {
+        match self {
+            Self::Requests(_) => true,
+            Self::All(conditions) => conditions.iter().any(Self::needs_response_times),
+            _ => false,
+        }
+    }
+
     /// Returns the commands that the condition expects to have exited.
     #[must_use]
     pub fn commands_expected_to_exit(&self) -> BTreeSet<String> {
@@ -155,7 +165,7 @@ mod tests {
     fn prospect_detects_conditions_that_cannot_become_true() {
         let world = world();
         let observed = Observation {
-            response_times: &Vec::new,
+            response_times: Vec::new(),
             removed: &[],
             objects: None,
             world: &world,

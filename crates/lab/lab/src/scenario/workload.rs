@@ -375,7 +375,7 @@ mod tests {
 
     fn check(world: &World, condition: &Value) -> Result<(), String> {
         let observation = Observation {
-            response_times: &Vec::new,
+            response_times: Vec::new(),
             removed: &[],
             objects: None,
             world,

@@ -80,7 +80,7 @@ impl ArmedTrigger {
                     commands: BTreeMap::new(),
                     responses: BTreeMap::new(),
                     failed: 0,
-                    response_times: &Vec::new,
+                    response_times: Vec::new(),
                     acknowledged: 0,
                     exited: BTreeMap::new(),
                 };
