@@ -1,213 +1,166 @@
 #!/bin/sh
-# Runs "helm upgrade --install" so that the next run repairs an interrupted one, and two runs never mix.
+# Does what "helm upgrade --install" does, except that runs take turns, and a dead run's pending revision is marked as failed.
 #
 #     helm-deploy.sh RELEASE CHART [FLAGS OF helm upgrade...]
 #
-# Needs: Helm 3.15 or later with its default storage, kubectl, awk, base64, gzip, and a kubeconfig that may write
-# Leases. Every deploy of the release must use this script.
+# Needs: Helm 3 or 4, kubectl, base64, gzip, and the permissions to get, create and patch Leases. Every deploy of the
+# release must use this script. A waiting run fails as superseded when a newer one reaches the cluster.
 #
 # Limits:
-# - A run that is frozen for longer than the Lease can still write for a few seconds after it wakes up.
-# - If several runs are waiting, they go in any order.
-# - An interrupted hook is not stopped, and must have the policy before-hook-creation, which is Helm's default.
-# - Hooks, the CRDs in crds/, and objects with helm.sh/resource-policy are never removed.
-# - To remove fields, an object is applied once more, which reverts what a post-upgrade hook has changed in its manifest.
-# - The recovery of a first install ignores --atomic and --rollback-on-failure, which would uninstall it.
-set -eu
-release=${1:?usage: helm-deploy.sh RELEASE CHART [FLAGS...]}
-shift
-lease=helm-deploy-$release duration=15
-me=$(uname -n)-$(od -An -N8 -tx8 /dev/urandom | tr -d ' ')
-helm='' renewer='' is_adopting=''
+# - As after any failed upgrade, the objects that only a dead run's revision had stay, and so may its fields.
+# - After a dead first install, the next run is an upgrade, so the install hooks that have not run never do.
+# - A dead run's hook is not stopped, and may be in the way unless it has the default policy before-hook-creation.
+# - After a rollback that fails, Helm takes the bad revision for a good one, and the next rollback may return to it.
+# - If the whole job is frozen for longer than the Lease, Helm may send a request at the moment when it wakes up.
+# - --create-namespace takes effect before Helm starts, so a chart that contains that namespace needs --take-ownership.
+# - A pending revision is found only in Helm's default storage, which is Secrets.
+set -efu
+duration=${HELM_DEPLOY_LEASE_SECONDS:-30}   # How long the next run waits for a dead one. Raise it if a request takes over 10 s.
+patience=${HELM_DEPLOY_OUTAGE_SECONDS:-600} # How long a run waits for the API before it gives up.
 
-fail() {
-    echo "helm-deploy.sh: $*" >&2
-    exit 1
-}
+say() { echo "helm-deploy.sh: $*" >&2; }
+fail() { say "$@"; exit 1; }
+since() { echo $(($(date +%s) - $1)); }
 
-# Gives Helm and kubectl the same cluster and namespace.
-select_cluster() {
-    case ${HELM_KUBEAPISERVER-}/${HELM_DRIVER-} in / | /secret*) ;; *) fail "unset HELM_KUBEAPISERVER and HELM_DRIVER" ;; esac
-    namespace=${HELM_NAMESPACE-} previous=''
-    for argument; do
-        case $previous in -n | --namespace) namespace=$argument ;; esac
-        case $argument in
-        --namespace=* | -n=*) namespace=${argument#*=} ;;
-        -n?*) namespace=${argument#-n} ;;
-        --kube* | --dry-run*) fail "${argument%%=*} is not supported; KUBECONFIG and HELM_KUBECONTEXT select the cluster" ;;
+# Has Helm resolve the flags and the variables that select the cluster, and sets $env_HELM_NAMESPACE and the like.
+read_settings() {
+    flag='' creates_namespace='' is_dry=''
+    for word; do
+        shift
+        case $flag$word in -in*) word=-${word#-i} ;; esac
+        word=$flag$word flag=''
+        case $word in
+        -n?* | --namespace=* | --kube*=* | --kube-insecure*) set -- "$@" "$word" ;;
+        -n | --namespace | --kube* | --description | --password | --post-renderer-args) flag=$word= ;;
+        --create-namespace=[fF0]* | --dry-run=[fF0n]*) ;;
+        --create-namespace*) creates_namespace=yes ;;
+        --dry-run* | --help | -h) is_dry=yes ;;
         esac
-        previous=$argument
     done
-    kubectl config view --minify --flatten --context "${HELM_KUBECONTEXT-}" >"$tmp/kubeconfig"
-    export KUBECONFIG="$tmp/kubeconfig"
-    [ -n "$namespace" ] || return 0
-    kubectl config set-context --current --namespace "$namespace" >/dev/null
-    case " $* " in
-    *' --create-namespace '*) kubectl create namespace "$namespace" 2>/dev/null || kubectl get namespace "$namespace" ;;
-    esac
+    settings=$(helm env "$@")
+    eval "$(printf '%s\n' "$settings" | sed 's/^/env_/; s/[$`\\]/\\&/g')"
 }
 
-on_lease() { kubectl --request-timeout=3s "$@"; }
-spec() { echo "{\"holderIdentity\": \"$1\", \"leaseDurationSeconds\": $duration, \"renewTime\": \"$(date -u +%FT%T.000000Z)\"}"; }
+# Runs kubectl with those settings. With --request-timeout, it would ignore the service account of a pod.
+# shellcheck disable=SC2154
+kube() (
+    export KUBERC=off KUBECONFIG="${env_KUBECONFIG:-${KUBECONFIG-}}"
+    IFS=,
+    for group in $env_HELM_KUBEASGROUPS; do set -- "$@" --as-group="$group"; done
+    set -- "$@" -n "$env_HELM_NAMESPACE" --context="$env_HELM_KUBECONTEXT" --server="$env_HELM_KUBEAPISERVER" \
+        --as="$env_HELM_KUBEASUSER" --certificate-authority="$env_HELM_KUBECAFILE" \
+        --tls-server-name="$env_HELM_KUBETLS_SERVER_NAME" --insecure-skip-tls-verify="$env_HELM_KUBEINSECURE_SKIP_TLS_VERIFY"
+    [ -n "$env_HELM_KUBETOKEN" ] || exec kubectl "$@"
+    # Other users could read a token on the command line, so kubectl gets it from a login plugin.
+    api=client.authentication.k8s.io/v1beta1
+    export LOGIN="{\"apiVersion\": \"$api\", \"kind\": \"ExecCredential\", \"status\": {\"token\": \"$env_HELM_KUBETOKEN\"}}"
+    KUBECONFIG=/dev/fd/3:${KUBECONFIG:-${HOME-}/.kube/config} exec kubectl "$@" --user=helm-deploy 3<<END
+users: [{name: helm-deploy, user: {exec: {apiVersion: $api, command: printenv, args: [LOGIN]}}}]
+END
+)
+
+# Runs a command of kubectl on the Lease, and sets $version, $newest, $seconds and $holder to what it returns.
+on_lease() {
+    state=$(kube "$@" -o jsonpath='{..resourceVersion}/{..newest-run}/{..leaseDurationSeconds}/{..holderIdentity}') || return
+    IFS=/ read -r version newest seconds holder <<END
+$state
+END
+}
 
 # Gives the Lease to the holder $3, if its field $1 still has the value $2.
 set_holder() {
-    on_lease patch lease "$lease" --type=json --patch "[{\"op\": \"test\", \"path\": \"$1\", \"value\": \"$2\"},
-        {\"op\": \"add\", \"path\": \"/spec\", \"value\": $(spec "$3")}]" >/dev/null
+    spec="{\"holderIdentity\": \"$3\", \"leaseDurationSeconds\": $duration, \"renewTime\": \"$(date -u +%FT%T.000000Z)\"}"
+    on_lease patch lease "$lease" --type=json --patch \
+        "[{\"op\": \"test\", \"path\": \"$1\", \"value\": \"$2\"}, {\"op\": \"add\", \"path\": \"/spec\", \"value\": $spec}]"
 }
 
-# Waits until the Lease is free, or has not changed for its duration. The clocks of two runs need not agree.
+# Takes or renews the Lease. Another holder loses it after a whole duration of reads without a change. Clocks therefore need
+# not agree, and an outage, during which the holder cannot renew, does not count.
 take_lease() {
-    seen=none tried=none
-    while :; do
-        state=$(on_lease get lease "$lease" --ignore-not-found \
-            -o jsonpath='{.metadata.resourceVersion}/{..good-revision}/{..leaseDurationSeconds}/{..holderIdentity}')
-        IFS=/ read -r version good seconds holder <<END
-$state
-END
-        now=$(date +%s)
-        [ "$holder" != "$me" ] || return 0
-        [ "$version" != "$tried" ] || fail "cannot take lease/$lease"
-        [ "$version" = "$seen" ] || seen=$version seen_at=$now
-        if [ -n "$holder" ] && [ $((now - seen_at)) -le "${seconds:-$duration}" ]; then
-            [ "$holder" = "${awaited-}" ] || echo "Waiting for lease/$lease of ${awaited:=$holder}"
-            sleep 4
-            continue
+    unchanged=0 changed_at=$(date +%s)
+    while [ "$holder" = "$me" ] || [ "$newest" = "$me" ] || fail "superseded by the newer run $newest"; do
+        seen=$version renewed=$(date +%s)
+        if [ "${holder:-$me}" = "$me" ] || [ "$unchanged" -ge "${seconds:-$duration}" ]; then
+            trap 'set_holder /spec/holderIdentity "$me" "" 2>/dev/null || say "lease/$lease is lost, or expires by itself"' EXIT
+            set_holder /metadata/resourceVersion "$version" "$me" && [ "$(since "$renewed")" -lt "$safe" ] && return
+        elif [ "$holder" != "${awaited-}" ]; then
+            awaited=$holder && say "waiting for $holder, which holds lease/$lease"
         fi
-        # A write whose response is lost may have been applied, so only the next read decides.
-        tried=$version
-        echo "$now" >"$tmp/renewals"
-        if [ -n "$version" ]; then set_holder /metadata/resourceVersion "$version" "$me"; else create_lease; fi || true
+        sleep "$interval"
+        if on_lease get lease "$lease"; then unchanged=$((unchanged + interval)); fi
+        [ "$version" = "$seen" ] || [ "${holder:-$me}" = "$me" ] || unchanged=0 changed_at=$(date +%s)
+        [ "$(since "$changed_at")" -lt $((patience + ${seconds:-0})) ] || fail "cannot take lease/$lease in time"
     done
 }
 
-create_lease() {
-    echo "{\"apiVersion\": \"coordination.k8s.io/v1\", \"kind\": \"Lease\", \"metadata\": {\"name\": \"$lease\"},
-        \"spec\": $(spec "$me")}" | on_lease create --validate=false -f - >/dev/null
+# Marks the newest revision as failed if it is pending, as Helm does when it is interrupted.
+fail_pending_revision() {
+    case ${HELM_DRIVER:-secret} in secret*) ;; *) return ;; esac
+    revisions=$(kube get secrets -l "owner=helm,name=$release" -o jsonpath='{range .items[*]}{..labels.version} {..labels.status}{"\n"}{end}')
+    last=$(echo "$revisions" | sort -n | tail -n 1)
+    case $last in *' pending-'*) ;; *) return 0 ;; esac
+    secret=$(kube get secret "sh.helm.release.v1.$release.v${last% *}" -o yaml)
+    record=$(printf '%s\n' "$secret" | sed -n 's/^  release: //p' | base64 -d | base64 -d | gzip -d)
+    record=$(printf %s "$record" | LC_ALL=C sed 's/"status":"pending-[a-z]*"/"status":"failed"/' | gzip | base64 | tr -d '\n')
+    # If this run still has the Lease, the record that it has read is not that of a live run.
+    take_lease
+    say "marking revision ${last% *} as failed, because a dead run has left it ${last#* }"
+    printf '%s\n' "stringData: {release: $record}" "$secret" | sed '/^data:$/d; /^  release: /d; s/^    status: .*/    status: failed/' |
+        kube replace --validate=false -f - >/dev/null
 }
 
-# Goes on while Helm cleans up after a signal. If renewals fail or this script is killed, it stops Helm before another
-# run can take over.
+# Prints a line each second, and the result of each renewal. It goes on while Helm cleans up after a signal.
 renew_lease() {
     trap '' HUP INT TERM
-    while sleep 2 && now=$(date +%s) && kill -0 $$ && [ $((now - $(tail -n 1 "$tmp/renewals"))) -lt $((duration - 3)) ]; do
-        set_holder /spec/holderIdentity "$me" "$me" && echo "$now" >>"$tmp/renewals" &
+    while sleep 1 && echo; do :; done &
+    while sleep "$interval" && echo && started=$(date +%s); do
+        set_holder /spec/holderIdentity "$me" "$me" && echo "$started" && continue
+        on_lease get lease "$lease" --ignore-not-found && [ "$holder" != "$me" ] && echo lost
     done
-    kill -USR1 $$ || true
-    kill -KILL "$(cat "$tmp/helm")"
 }
 
-finish() {
-    if [ -n "$renewer" ]; then
-        kill -KILL "$renewer" 2>/dev/null || true
-        set_holder /spec/holderIdentity "$me" '' || echo "lease/$lease is not released, and expires in $duration s" >&2
-    fi
-    rm -rf "$tmp"
-}
-
-# Lists the number and the state of each revision, oldest first.
-read_history() {
-    kubectl get secrets --selector "owner=helm,name=$release" >"$tmp/history" \
-        -o jsonpath='{range .items[*]}{.metadata.labels.version} {.metadata.labels.status}{"\n"}{end}'
-    sort -n -o "$tmp/history" "$tmp/history"
-}
-
-# Changes only the state in Helm's record of the revision $1.
-set_state() {
-    record=sh.helm.release.v1.$release.v$1
-    kubectl get secret "$record" -o jsonpath='{.data.release}' | base64 -d | base64 -d | gzip -d >"$tmp/record"
-    data=$(sed "s/\"status\":\"[a-z-]*\"/\"status\":\"$2\"/" "$tmp/record" | gzip | base64 | tr -d '\n' | base64 | tr -d '\n')
-    echo "{\"metadata\": {\"labels\": {\"status\": \"$2\"}}, \"data\": {\"release\": \"$data\"}}" >"$tmp/patch"
-    kubectl patch secret "$record" --type=merge --patch-file "$tmp/patch"
-}
-
-# Ends an unfinished revision. The Lease keeps the last good one, $good, until the leftovers of the later ones are removed.
-recover() {
-    read_history
-    newest=$(tail -n 1 "$tmp/history")
-    case ${newest#* } in uninstalled) is_adopting=$good ;; esac
-    case ${newest#* } in '' | deployed | uninstalled) return 0 ;; esac
-    live=$(awk '$2 == "deployed" {new = $1} $2 == "superseded" {old = $1} END {print new ? new : old + 0}' "$tmp/history")
-    good=${good:-$live}
-    on_lease annotate --overwrite lease "$lease" "good-revision=$good" >/dev/null
-    # A rollback that fails marks the bad revision as superseded, and the next one would go back to that.
-    bad=$(awk -v live="$live" '$1 > live && $2 == "superseded" {print $1}' "$tmp/history")
-    for revision in $bad; do set_state "$revision" failed; done
-    state=failed
-    # Helm runs the hooks of a first install only for a release that it takes to be absent. It adopts the objects.
-    [ "$good" != 0 ] || grep -q deployed "$tmp/history" || state=uninstalled is_adopting=yes
-    set_state "${newest% *}" "$state"
-}
-
-# Removes the objects and the fields that only the revision $1 has. Helm compares only with the last good revision.
-remove_leftovers() {
-    helm get manifest "$release" >"$tmp/new"
-    helm get manifest "$release" --revision "$1" >"$tmp/old"
-    rm -f "$tmp"/only-*
-    # Each document that only one of the manifests has gets a file.
-    (cd "$tmp" && awk '/^---/ {n++} /^[^#]*kind/ {side[n] = FILENAME} {text[n] = text[n] $0 "\n"} END {
-        for (i in side) has[side[i], text[i]] = 1
-        for (i in side) if (!has["old", text[i]] || !has["new", text[i]]) {
-            file = "only-" side[i] "-" i; printf "%s", text[i] >file; close(file) } }' old new)
-    wanted='' reapplied=''
-    for object in "$tmp"/only-old-*; do
-        describe "$object"
-        [ -n "$uid" ] || continue
-        wanted=${wanted:-$(kubectl get -f "$tmp/new" --ignore-not-found -o custom-columns=UID:.metadata.uid)}
-        if ! echo "$wanted" | grep -q "$uid"; then
-            [ "$owner" != "$release/$(helm env HELM_NAMESPACE)/" ] || kubectl delete -f "$object" --ignore-not-found --wait=false
-        elif [ "$(wc -c <"$object")" -gt 100000 ]; then
-            echo "An object is too large to remove the fields of the revision $1 from it: $uid" >&2
-        else
-            kubectl apply set-last-applied --create-annotation -f "$object"
-            reapplied="$reapplied $uid"
+# Reads those lines. It suspends Helm while the Lease may expire, and kills Helm if the Lease or this script is gone.
+supervise() {
+    trap '' HUP INT TERM
+    trap 'kill -KILL "$helm"' EXIT
+    while read -r line && kill -0 $$; do
+        case $line in lost) fail "killing Helm, because lease/$lease is lost" ;; [0-9]*) renewed=$line ;; ?*) say "$line" ;; esac
+        if [ "$(since "$renewed")" -ge "$safe" ]; then
+            kill -STOP "$helm"
+            [ "$(since "$renewed")" -lt $((safe + patience)) ] || fail "killing Helm, because lease/$lease cannot be renewed"
+            [ -n "${is_suspended-}" ] || { is_suspended=yes && say "Helm is suspended until lease/$lease can be renewed"; }
+        elif [ -n "${is_suspended-}" ]; then
+            is_suspended='' && kill -CONT "$helm"
         fi
     done
-    for object in "$tmp"/only-new-*; do
-        [ -n "$reapplied" ] || break
-        describe "$object"
-        echo "$reapplied" | grep -q "${uid:-none}" || continue
-        kubectl apply -f "$object"
-        kubectl annotate -f "$object" kubectl.kubernetes.io/last-applied-configuration- >/dev/null
-    done
 }
 
-# Sets $uid and $owner for the object in the file $1. Both are empty if the object or its kind does not exist.
-describe() {
-    uid='' owner=''
-    [ -e "$1" ] || return 0
-    helm_key='.metadata.annotations.meta\.helm\.sh/release'
-    found=$(kubectl get -f "$1" --ignore-not-found 2>"$tmp/error" -o jsonpath="{.metadata.uid} \
-{$helm_key-name}/{$helm_key-namespace}/{.metadata.annotations.helm\\.sh/resource-policy}") ||
-        grep -q 'no matches for kind' "$tmp/error" || fail "$(cat "$tmp/error")"
-    uid=${found%% *} owner=${found#* }
-}
-
-tmp=$(mktemp -d)
-trap finish EXIT
-trap '[ -z "$helm" ] || { kill "$helm"; wait "$helm"; }; exit 1' HUP INT TERM
-trap '[ -z "$helm" ] || kill -KILL "$helm"; fail "stopped, because lease/$lease could not be renewed"' USR1
-select_cluster "$@"
+case ${1:--} in -*) fail "usage: helm-deploy.sh RELEASE CHART [FLAGS OF helm upgrade...]" ;; esac
+[ "$duration" -ge 6 ] && [ "$patience" -ge 0 ] || fail "the timings must be whole seconds, and the Lease must last 6 or more"
+release=$1 lease=helm-deploy-$1 me=$(uname -n)-$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
+interval=$(((duration + 9) / 10))
+safe=$((duration - interval - 2)) # Helm may run this long after a renewal has started.
+read_settings "$@"
+[ -z "$is_dry" ] || exec helm upgrade --install "$@"
+trap 'exit 1' HUP INT TERM
+# The namespace may exist, and Helm then needs no permission to create it. An error counts only if the next write fails.
+[ -z "$creates_namespace" ] || refusal=$(printf 'apiVersion: v1\nkind: Namespace\nmetadata: {name: "%s", labels: {name: "%s"}}' \
+    "$env_HELM_NAMESPACE" "$env_HELM_NAMESPACE" | kube create --validate=false -f - 2>&1 >/dev/null) || true
+# This write makes every older run that still waits fail. It is never repeated, because a newer run may have arrived since.
+on_lease apply --server-side --field-manager=helm-deploy --validate=false -f - <<END || fail "cannot write lease/$lease. ${refusal-}"
+apiVersion: coordination.k8s.io/v1
+kind: Lease
+metadata: {name: "$lease", annotations: {newest-run: "$me"}}
+END
 take_lease
-renew_lease >/dev/null 2>&1 &
-renewer=$!
-recover
-for argument; do
-    case $argument in --atomic* | --rollback-on-failure*) [ -z "$is_adopting" ] || argument=--wait ;; esac
-    shift
-    set -- "$@" "$argument"
-done
+fail_pending_revision
+[ "$(since "$renewed")" -lt $((safe / 2)) ] || take_lease
 # A shell runs its traps during "wait", but not during a command. A background command needs its input stated.
-{ helm upgrade --install "$release" "$@" <&3 & } 3<&0
+{ helm upgrade --install "$@" <&9 & } 9<&0
 helm=$!
-echo "$helm" >"$tmp/helm"
-wait "$helm"
-helm=''
-rm "$tmp/helm"
-[ -n "$good" ] || exit 0
-read_history
-earlier=$(sed '$d; s/ .*//' "$tmp/history")
-for revision in $earlier; do
-    [ "$revision" -le "$good" ] || remove_leftovers "$revision"
-done
-on_lease annotate lease "$lease" good-revision- >/dev/null
+renew_lease 2>&1 | supervise &
+supervisor=$!
+trap 'is_signalled=yes; kill "$helm" || true' HUP INT TERM
+while is_signalled='' code=0; wait "$helm" || code=$?; [ -n "$is_signalled" ]; do :; done
+kill -KILL "$supervisor" 2>/dev/null || true
+exit "$code"

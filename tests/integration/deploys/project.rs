@@ -20,7 +20,7 @@ data: {version: v{{ .Values.version }}{{ if .Values.field }}, field: set{{ end }
 ---
 apiVersion: v1
 kind: ConfigMap
-metadata: {name: extra{{ if .Values.keep }}, annotations: {helm.sh/resource-policy: keep}{{ end }}}
+metadata: {name: extra}
 {{- end }}
 {{- if .Values.broken }}
 ---

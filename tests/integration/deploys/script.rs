@@ -1,16 +1,33 @@
-//! Each safeguard of `examples/helm-deploy.sh` has a check that passes with it, and fails without it.
+//! Each safeguard of `examples/helm-deploy.sh` has a check that passes with it, and fails without it. The comparison
+//! `helm.script` shows that the script otherwise does what Helm does.
 
 use crate::project::{INSTALL, Project};
 
 const SCRIPT: &str = include_str!("../../../examples/helm-deploy.sh");
 const DEPLOY: &str = "sh helm-deploy.sh web chart --set";
+/// The values of a version whose hook never ends, so that Helm waits until its timeout.
+const ENDLESS: &str = "hook=pre-upgrade,seconds=100000";
+
+/// The functions of a [`Check::Live`]. After `outage`, each request of the script fails until the file `down` is removed.
+const FUNCTIONS: &str = r#"
+    export HELM_DEPLOY_LEASE_SECONDS=12
+    deploy() { sh helm-deploy.sh web chart --set "$@"; }
+    state() { helm status web | sed -n 's/^STATUS: //p'; }
+    live() { kubectl get configmap web -o jsonpath={.data.version}; }
+    hold() { kubectl patch lease helm-deploy-web --type=merge -p "{\"spec\": {\"holderIdentity\": \"$1\"}}"; }
+    wait_for() { for _ in $(seq 600); do "$@" && return; sleep 0.1; done; false; }
+    helm_of() { ps -o stat= -p "$(pgrep -P $1 -x helm)" | grep -q "$2"; }
+    wrap() { mkdir -p $1; printf '#!/bin/sh\nreal=%s\n%s\n' "$(command -v kubectl)" "$2" >$1/kubectl; chmod +x $1/kubectl; }
+    wrap flaky '[ ! -e down ] && exec $real "$@"'
+    outage() { touch down; }
+    rm -f down log *.log"#;
 
 /// What shows a safeguard.
 #[derive(Clone, Copy)]
 enum Check<'a> {
     /// A sweep with these flags, of an update with these values, needs no person.
     Sweep(&'a str, &'a str),
-    /// This script succeeds. `deploy` calls the script under test, and `state` prints the state of the newest revision.
+    /// This script succeeds. It can call the [`FUNCTIONS`].
     Live(&'a str),
 }
 
@@ -30,144 +47,172 @@ async fn assert_needed(check: Check<'_>, edits: &[(&str, &str)]) {
                 (map.is_safe(), map.0.to_string())
             }
             Check::Live(steps) => {
-                let functions = format!(
-                    "deploy() {{ {DEPLOY} \"$@\"; }}; state() {{ helm status web | sed -n 's/^STATUS: //p'; }}
-                    wait_for() {{ for _ in $(seq 600); do \"$@\" && return; sleep 0.1; done; false; }}"
-                );
-                let output = project.on_cluster(&format!("{functions}\n{steps}")).await;
-                (output.code == 0, format!("{output:?}"))
+                let output = project.on_cluster(&format!("{FUNCTIONS}\nset -x\n{steps}")).await;
+                let log = std::fs::read_to_string(project.path("log")).ok();
+                (output.code == 0, format!("{output:?} {log:?}"))
             }
         };
         assert_eq!(has_passed, missing.is_empty(), "without {missing:?}: {evidence}");
     }
 }
 
+/// Returns the steps that start a deploy whose hook never ends, as `$run`. Its requests for the Lease can have an `outage`.
+fn endless_deploy(flags: &str) -> String {
+    format!(
+        "deploy version=1; PATH=$PWD/flaky:$PATH {DEPLOY} version=2,{ENDLESS} {flags} >log 2>&1 & run=$!
+        wait_for kubectl get job migrate"
+    )
+}
+
 #[tokio::test]
 async fn peer_that_renews_its_lease_is_excluded() {
-    let flags = format!("--fault overlap {INSTALL} --next '{DEPLOY} version=3'");
-    let edits = [(r#"[ -n "$holder" ] &&"#, "false &&"), ("renew_lease >/dev/null", "sleep 1000 >/dev/null")];
+    let flags = format!("--fault overlap --for 45s {INSTALL} --next '{DEPLOY} version=3'");
+    let edits = [(r#"[ "$unchanged" -ge "${seconds:-$duration}" ]"#, "true")];
     assert_needed(Check::Sweep(&flags, "version=2"), &edits).await;
 }
 
 #[tokio::test]
-async fn killed_run_is_taken_over_and_its_leftovers_are_removed() {
-    let flags = format!("--fault kill-client {INSTALL} --next '{DEPLOY} version=3'");
-    let edits = [
-        (r#"-le "${seconds:-$duration}""#, "-ge 0"),
-        (r#"set_state "${newest% *}" "$state""#, "true"),
-        (r#"kubectl delete -f "$object""#, "true"),
-        ("kubectl apply set-last-applied", "true"),
-    ];
-    assert_needed(Check::Sweep(&flags, "version=2,extra=yes,field=yes"), &edits).await;
+async fn run_that_outlasts_its_lease_is_not_taken_over() {
+    let start = endless_deploy("--timeout 30s");
+    let steps = format!("{start}; deploy version=3; wait $run || true; grep 'pre-upgrade hooks failed' log");
+    assert_needed(Check::Live(&steps), &[("|| unchanged=0 changed_at", "|| changed_at")]).await;
 }
 
 #[tokio::test]
-async fn first_install_runs_its_hooks() {
-    let edits = [("state=uninstalled ", "")];
-    assert_needed(Check::Sweep("--fault kill-client", "version=1,hook=post-install"), &edits).await;
+async fn killed_run_is_taken_over_and_its_revision_is_marked_as_failed() {
+    let flags = format!("--fault kill-client {INSTALL} --next '{DEPLOY} version=3'");
+    let edits = [("unchanged=$((unchanged + interval))", "true"), ("\nfail_pending_revision\n", "\n")];
+    assert_needed(Check::Sweep(&flags, "version=2"), &edits).await;
 }
 
 #[tokio::test]
 async fn failing_version_is_rolled_back_after_any_interruption() {
     let flags = format!("--fault kill-client --fault interrupt-client --expect-failure {INSTALL}");
-    let edits = [("'' | deployed | uninstalled)", "'' | deployed | uninstalled | pending-rollback)")];
-    assert_needed(Check::Sweep(&flags, "version=2,extra=yes,broken=yes --atomic"), &edits).await;
+    assert_needed(Check::Sweep(&flags, "version=2,broken=yes --atomic"), &[("' pending-'*", "' pending-upgrade'")])
+        .await;
 }
 
+/// The header lists each of these limits.
 #[tokio::test]
-async fn lost_response_does_not_lose_the_lease() {
-    let steps = r#"mkdir -p lossy; printf '#!/bin/sh\n%s "$@" && [ "${2-}" != create ]' "$(command -v kubectl)" >lossy/kubectl
-        chmod +x lossy/kubectl; PATH=$PWD/lossy:$PATH; deploy version=1"#;
-    assert_needed(Check::Live(steps), &[("else create_lease; fi || true", "else create_lease; fi")]).await;
-}
-
-#[tokio::test]
-async fn run_that_cannot_renew_its_lease_stops_helm() {
-    let steps = format!(
-        r#"{DEPLOY} version=1,hook=pre-install,seconds=100000 --timeout 30s 2>errors & run=$!
-        wait_for kubectl get job migrate
-        kubectl patch lease helm-deploy-web --type=merge -p '{{"spec": {{"holderIdentity": "other"}}}}'
-        wait $run || true; grep 'could not be renewed' errors; [ "$(state)" = pending-install ]"#
-    );
-    assert_needed(Check::Live(&steps), &[("-lt $((duration - 3))", "-ge 0")]).await;
-}
-
-#[tokio::test]
-async fn signalled_run_keeps_its_lease_until_helm_has_cleaned_up() {
-    let steps = format!(
-        r#"deploy version=1; {DEPLOY} version=2,hook=pre-upgrade,seconds=100000 --timeout 60s >log 2>&1 & run=$!
-        wait_for kubectl get job migrate; kill $run; wait $run || true
-        [ "$(state)" = failed ]; [ -z "$(kubectl get lease helm-deploy-web -o jsonpath={{.spec.holderIdentity}})" ]"#
-    );
-    let edits = [
-        (r#"{ kill "$helm"; wait "$helm"; }"#, r#"kill -KILL "$helm""#),
-        (r#"set_holder /spec/holderIdentity "$me" ''"#, "true"),
-    ];
-    assert_needed(Check::Live(&steps), &edits).await;
-}
-
-#[tokio::test]
-async fn leftovers_are_remembered_past_a_rollback() {
-    let steps = "deploy version=1; deploy version=2,extra=yes,broken=yes || true
-        deploy version=3,broken=yes --atomic || true; kubectl get configmap extra
-        deploy version=4; [ -z \"$(kubectl get configmap extra --ignore-not-found)\" ]";
-    let edits = [(r#"on_lease annotate --overwrite lease "$lease" "good-revision=$good""#, "true")];
-    assert_needed(Check::Live(steps), &edits).await;
-}
-
-#[tokio::test]
-async fn object_that_is_kept_wanted_or_foreign_is_no_leftover() {
-    let failed = "deploy version=1; deploy version=2,broken=yes,extra=yes";
-    let foreign = "kubectl annotate --overwrite configmap extra meta.helm.sh/release-name=other";
-    for (steps, edit) in [
-        (format!("{failed},keep=yes || true"), (r"{.metadata.annotations.helm\\.sh/resource-policy}", "")),
-        (
-            format!("{failed} || true; {foreign}"),
-            (r#"[ "$owner" != "$release/$(helm env HELM_NAMESPACE)/" ]"#, "false"),
-        ),
-        (format!("{failed} || true"), (r#"echo "$wanted" | grep -q "$uid""#, "false")),
+async fn sweep_finds_what_helm_leaves_after_a_dead_run() {
+    let Some(project) = Project::new() else { return };
+    project.write("helm-deploy.sh", SCRIPT);
+    let newer = format!("--fault kill-client {INSTALL} --next '{DEPLOY} version=3'");
+    for (flags, values, left) in [
+        (newer.as_str(), "version=2,extra=yes", "ConfigMap default/extra is left over"),
+        (&newer, "version=2,field=yes", ".data.field"),
+        ("--fault kill-client", "version=1,hook=post-install", "Job default/migrate"),
+        (&format!("--fault lose-response --expect-failure {INSTALL}"), "version=2,broken=yes --atomic", "v2, not v1"),
     ] {
-        let steps = format!("{steps}; deploy version=3; kubectl get configmap web; [ $(state) = deployed ]");
-        let kept = if steps.contains("keep") || steps.contains("other") { "; kubectl get configmap extra" } else { "" };
-        assert_needed(Check::Live(&(steps + kept)), &[edit]).await;
+        project.sweep(&format!("{flags} -- {DEPLOY} {values}")).await.assert_needs_person(left);
     }
 }
 
 #[tokio::test]
-async fn helm_and_kubectl_use_the_same_cluster_and_namespace() {
-    let steps = "deploy version=1 -n shop --create-namespace; kubectl get lease helm-deploy-web -n shop
-        if deploy version=1 --kubeconfig \"$KUBECONFIG\" || (export HELM_DRIVER=configmap; deploy version=1); then false; fi";
-    let edits =
-        [("kubectl config set-context", "true"), ("--kube* | --dry-run*)", "--dry-run*)"), ("/ | /secret*)", "*)")];
-    assert_needed(Check::Live(steps), &edits).await;
+async fn older_waiting_run_never_deploys_after_a_newer_one() {
+    let steps = r#"deploy version=1; hold other
+        PATH=$PWD/flaky:$PATH deploy version=2 2>log & older=$!
+        wait_for grep -q waiting log; outage
+        deploy version=3 2>newer.log & newer=$!
+        wait_for grep -q waiting newer.log; hold ''; wait $newer; rm down
+        wait $older || grep superseded log; [ $(live) = v3 ]"#;
+    assert_needed(Check::Live(steps), &[(r#"[ "$newest" = "$me" ]"#, "true")]).await;
+}
+
+#[tokio::test]
+async fn lost_response_does_not_lose_the_lease() {
+    let steps = r#"rm -f lost; wrap lossy '$real "$@" && { [ $1 != patch ] || [ -e lost ] || ! touch lost; }'
+        PATH=$PWD/lossy:$PATH deploy version=1 2>log; [ -e lost ]; ! grep waiting log"#;
+    assert_needed(Check::Live(steps), &[(r#"if [ "${holder:-$me}" = "$me" ]"#, r#"if [ -z "$holder" ]"#)]).await;
+}
+
+#[tokio::test]
+async fn outage_suspends_helm_and_cancels_neither_it_nor_its_rollback() {
+    let start = endless_deploy("--atomic --timeout 20s");
+    let steps = format!(
+        "{start}; PATH=$PWD/flaky:$PATH {DEPLOY} version=3 2>newer.log & newer=$!
+        wait_for grep -q waiting newer.log; outage; wait_for helm_of $run T
+        has_outlasted_lease() {{ [ $(grep -c . polls) -gt 20 ]; }}; wait_for has_outlasted_lease; rm down
+        wait $run || true; grep 'has been rolled back' log; wait $newer; [ $(live) = v3 ]"
+    );
+    let steps = format!(r#": >polls; wrap flaky '[ ! -e down ] && exec $real "$@"; echo $1 >>polls; false'; {steps}"#);
+    let edits = [(r#"kill -STOP "$helm""#, "true"), (r#"kill -STOP "$helm""#, "exit")];
+    assert_needed(Check::Live(&steps), &edits).await;
+}
+
+#[tokio::test]
+async fn run_gives_up_after_a_long_outage() {
+    let start = endless_deploy("--timeout 20s");
+    let steps = format!(
+        "export HELM_DEPLOY_OUTAGE_SECONDS=1; {start}; outage
+        wait_for grep -q 'cannot be renewed' log || {{ kill -KILL $run; false; }}; ! wait $run"
+    );
+    assert_needed(Check::Live(&steps), &[("-lt $((safe + patience))", "-ge 0")]).await;
+}
+
+#[tokio::test]
+async fn run_that_has_lost_its_lease_stops_writing() {
+    let start = endless_deploy("--atomic --timeout 20s");
+    let steps = format!(
+        "export HELM_DEPLOY_OUTAGE_SECONDS=20; {start}; outage; deploy version=3; rm down
+        wait $run || true; grep 'killing Helm, because lease/helm-deploy-web is lost' log; [ $(live) = v3 ]"
+    );
+    assert_needed(Check::Live(&steps), &[("&& echo lost", "")]).await;
+}
+
+#[tokio::test]
+async fn slow_run_does_not_mark_the_revision_of_the_run_that_has_taken_over() {
+    let steps = format!(
+        r#"deploy version=1; rm -f listing; outage
+        wrap slow '[ "$2" != secrets ] || {{ touch listing; while [ -e down ]; do sleep 0.1; done; }}; exec $real "$@"'
+        PATH=$PWD/slow:$PATH deploy version=2 2>log & slow=$!; wait_for [ -e listing ]
+        {DEPLOY} version=3,{ENDLESS} >newer.log 2>&1 & newer=$!; wait_for kubectl get job migrate
+        rm down; wait $slow || true; state=$(state); kill $newer; [ $state = pending-upgrade ]"#
+    );
+    assert_needed(Check::Live(&steps), &[("    take_lease\n    say", "    say")]).await;
+}
+
+#[tokio::test]
+async fn signalled_run_keeps_its_lease_until_helm_has_cleaned_up() {
+    let start = endless_deploy("--timeout 60s");
+    let steps = format!(
+        r#"{start}; kill $run; wait $run || [ $? = 1 ]
+        [ "$(state)" = failed ]; [ -z "$(kubectl get lease helm-deploy-web -o jsonpath={{.spec.holderIdentity}})" ]"#
+    );
+    let edits = [(r#"kill "$helm""#, r#"kill -KILL "$helm""#), (r#"set_holder /spec/holderIdentity "$me" """#, "true")];
+    assert_needed(Check::Live(&steps), &edits).await;
 }
 
 #[tokio::test]
 async fn helm_does_not_outlive_a_killed_script() {
+    let start = endless_deploy("--timeout 20s");
     let steps = format!(
-        r#"{DEPLOY} version=1,hook=pre-install,seconds=100000 --timeout 20s >log 2>&1 & run=$!
-        wait_for kubectl get job migrate; helm=$(pgrep -P $run -x helm); kill -KILL $run; wait $run || true
-        has_ended() {{ ! ps -o stat= -p $helm | grep -qv Z; }}; wait_for has_ended; [ "$(state)" = pending-install ]"#
+        r#"{start}; helm=$(pgrep -P $run -x helm); kill -KILL $run; wait $run || true
+        has_ended() {{ ! ps -o stat= -p $helm | grep -qv Z; }}; wait_for has_ended; [ "$(state)" = pending-upgrade ]"#
     );
-    assert_needed(Check::Live(&steps), &[(r#"kill -KILL "$(cat "$tmp/helm")""#, "true")]).await;
+    assert_needed(Check::Live(&steps), &[(r#"trap 'kill -KILL "$helm"' EXIT"#, "")]).await;
 }
 
 #[tokio::test]
-async fn recovery_of_a_first_install_never_uninstalls() {
-    let steps = "deploy version=1,hook=post-install,seconds=100000 --timeout 1s || true
-        deploy version=2,broken=yes --atomic || true; kubectl get configmap web";
-    assert_needed(Check::Live(steps), &[("argument=--wait", "true")]).await;
+async fn credentials_reach_no_file_and_no_command_line() {
+    let steps = r#"kubectl create serviceaccount ci; kubectl create rolebinding ci --clusterrole=edit --serviceaccount=default:ci
+        token=$(kubectl create token ci); wrap spy 'echo "$@" >>log; exec $real "$@"'; mkdir -p scratch
+        export HELM_KUBEAPISERVER=$(kubectl config view --minify -o jsonpath={..server}) HELM_KUBEINSECURE_SKIP_TLS_VERIFY=true
+        TMPDIR=$PWD/scratch KUBECONFIG=none HELM_KUBETOKEN=$token PATH=$PWD/spy:$PATH deploy version=1
+        rmdir scratch; grep -q lease log; ! grep -rF "$token" log "$HOME""#;
+    let on_command_line = r#"exec kubectl "$@" --token="$env_HELM_KUBETOKEN" 3"#;
+    assert_needed(Check::Live(steps), &[(r#"exec kubectl "$@" --user=helm-deploy 3"#, on_command_line)]).await;
+}
+
+#[tokio::test]
+async fn slow_login_only_makes_the_deploy_slow() {
+    let steps = r#"wrap slow 'sleep 5; exec $real "$@"'; unset HELM_DEPLOY_LEASE_SECONDS
+        export HELM_DEPLOY_OUTAGE_SECONDS=10; PATH=$PWD/slow:$PATH deploy version=1"#;
+    assert_needed(Check::Live(steps), &[("SECONDS:-30", "SECONDS:-6")]).await;
 }
 
 #[tokio::test]
 async fn helm_gets_the_standard_input() {
     let steps = "echo 'extra: true' | deploy version=1 -f -; kubectl get configmap extra";
-    assert_needed(Check::Live(steps), &[(" <&3", "")]).await;
-}
-
-#[tokio::test]
-async fn failed_rollback_does_not_make_the_bad_version_the_next_target() {
-    let flags = format!("--fault lose-response --expect-failure {INSTALL}");
-    let check = Check::Sweep(&flags, "version=2,broken=yes --atomic");
-    assert_needed(check, &[(r#"set_state "$revision" failed"#, "true")]).await;
+    assert_needed(Check::Live(steps), &[(" <&9", "")]).await;
 }

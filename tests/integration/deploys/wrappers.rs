@@ -102,3 +102,13 @@ async fn remedy_that_is_not_enough_is_not_called_verified() {
     assert!(!text.contains("Verified") && text.contains("It is not enough for"), "{output:?}");
     assert!(text.contains("before-hook-creation"), "{output:?}");
 }
+
+#[tokio::test]
+async fn remedy_for_a_first_install_whose_hook_never_runs_is_not_called_verified() {
+    let Some(project) = Project::new() else { return };
+    let update = "helm install web chart --set version=1,hook=post-install";
+    let output = project.shell(&format!("squall chaos sweep --quick --fault kill-client -- {update}")).await;
+    let text = Vec::from_iter(output.stdout.split_whitespace()).join(" ");
+    assert!(!text.contains("Verified") && text.contains("It is not enough for"), "{output:?}");
+    assert!(text.contains("Job default/migrate"), "{output:?}");
+}

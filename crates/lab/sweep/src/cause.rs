@@ -47,7 +47,7 @@ impl Cause {
     pub const fn advice(&self) -> &'static str {
         match self {
             Self::PendingRelease(_) => {
-                "Call helm-deploy.sh in place of `helm upgrade`. It holds a Lease, and recovers the release."
+                "Call helm-deploy.sh in place of `helm upgrade`. It holds a Lease, and marks the revision as failed."
             }
             Self::HookLeftover(_) => {
                 "Add `before-hook-creation` to the hook's annotation `helm.sh/hook-delete-policy`."

@@ -196,7 +196,7 @@ impl<'a> Problem<'a> {
             let loss = self.map.usual_loss(self.grid, cell).max(cell.finding.failed_requests);
             (Mark::of(finding, loss) >= Mark::HalfDone || FailOn::AddedLoss.matches(finding, loss)).then_some(*finding)
         }));
-        let remedy = format!("Deploy with `{command}`, which holds a Lease and recovers the release.");
+        let remedy = format!("Deploy with `{command}`, which holds a Lease and marks the revision as failed.");
         let doubt = match (failed.first(), self.cells.len() - tried.len()) {
             (None, 0) => return ("Remedy", format!("{remedy} Verified in {}.", count(tried.len()))),
             (None, untried) => format!("It has no result for {}.", count(untried)),

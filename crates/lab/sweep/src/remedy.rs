@@ -20,8 +20,9 @@ use crate::update::Update;
 pub const NAME: &str = "helm-deploy.sh";
 /// Its text.
 pub const SCRIPT: &str = include_str!("../../../../examples/helm-deploy.sh");
-/// How much longer than Helm the script may take, because it waits for the Lease of a killed run.
-const TAKEOVER: Duration = Duration::from_secs(30);
+/// How much longer than Helm the script may take, because it waits for the Lease of a killed run. That Lease lasts 30 s,
+/// and the script does not count the time of its own requests.
+const TAKEOVER: Duration = Duration::from_secs(60);
 
 /// The cells that have run with the remedy.
 pub(crate) struct Trial {
