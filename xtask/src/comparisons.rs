@@ -68,6 +68,19 @@ pub fn real() -> Vec<Step> {
         "tests/compare/run rolling-update {ci}/squall {root}/target/kubectl-1.17/bin/kubectl".to_owned(),
     ];
     let helm = "env PATH={root}/target/tools:{path} tests/compare/run helm {ci}/squall --pairs 15";
+    let script = |helm: &str, options: &str| {
+        format!(
+            "env PATH={{root}}/target/{helm}:{{path}} tests/compare/run helm.script {{ci}}/squall --seed {{day}} {options}"
+        )
+    };
+    let on_kubernetes = "--count 10 --kubernetes {root}/target/helm-4/bin";
+    let script = [
+        conda("helm-4", "kubernetes-helm=4.2.0 kubernetes-client=1.34.3 kubernetes-server=1.34.3 etcd"),
+        script("tools:{root}/target/kubectl/1.36/bin", "--count 50"),
+        script("tools:{root}/target/kubectl/1.36/bin", on_kubernetes),
+        script("helm-4/bin", "--count 50"),
+        script("helm-4/bin", on_kubernetes),
+    ];
     let flux = "env PATH={root}/target/kubectl/1.36/bin:{path} go run -C tests/compare/flux . {ci}/squall";
     // The scenarios and the number of clusters are those of docs/reference/evidence.md.
     let nodes = "tests/compare/run nodes {ci}/squall real --jobs 4";
@@ -80,6 +93,7 @@ pub fn real() -> Vec<Step> {
         Step::new("controllers, compared with kube-controller-manager", controllers).needing(&[MICROMAMBA]),
         Step::new("rolling-update, compared with kubectl 1.17", rolling_update).needing(&[MICROMAMBA]),
         Step::new("upgrades, compared with Helm", [helm]).needing(&[Need::OPENSSL, Need::PYTHON]),
+        Step::new("helm-deploy.sh, compared with Helm", script).needing(&[MICROMAMBA, Need::OPENSSL, Need::PYTHON]),
         Step::new("generated Kustomizations, compared with Flux's library", [flux]).needing(&[Need::GO]),
         Step::new("scenarios on real nodes", [nodes]).needing(&[REAL_NODES]),
         Step::new("diagnoses on real nodes", ["tests/compare/run nodes {ci}/squall why"]).needing(&[REAL_NODES]),
