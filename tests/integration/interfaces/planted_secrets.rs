@@ -61,13 +61,13 @@ const HIDING: &[[&str; 3]] = &[
     ["top pod", "-A", ""],
     ["version", "", "ersion"],
     ["wait", "secret/db --for=create", "secret/db"],
-    ["why", "deployment/crash --no-verify", "cannot log in as ***"],
+    ["why", "deployment/crash --no-verify", "cannot log in ***"],
     ["why", "deployment/unready -n stored --no-verify", "Readiness probe failed"],
-    ["why", "pod/failed -n stored --no-verify", "cannot log in as ***"],
+    ["why", "pod/failed -n stored --no-verify", "cannot log in ***"],
     ["why", "-A", "crash"],
 ];
-/// The commands that ask for a Secret, a log or an object that holds a log. They print what kubectl prints.
-const SHOWING: [&str; 7] = [
+/// The commands that ask for a Secret, a log or an object that holds a log, or for a container's output.
+const SHOWING: [&str; 10] = [
     "apply view-last-applied secret/db",
     "describe pod failed -n stored",
     "diff -f secret.json --show-secrets",
@@ -75,6 +75,9 @@ const SHOWING: [&str; 7] = [
     "get secret db -o yaml",
     "logs deployment/crash",
     "logs failed -n stored",
+    "why deployment/crash --no-verify --show-container-output",
+    "why deployment/unready -n stored --no-verify --show-container-output",
+    "why pod/failed -n stored --no-verify --no-logs --show-container-output",
 ];
 /// The commands that need more than a command line. Each has a function below.
 const INTERACTIVE: [&str; 3] = ["logs", "ui", "watch"];
@@ -262,6 +265,7 @@ async fn values_appear_only_where_they_are_asked_for() {
         ctl.wait_for_output(command, |text| !planted.found_in(text).is_empty()).await.unwrap();
     }
     check_terminal(&ctl, root, &planted).await;
+    check_past_page(&ctl, &planted).await;
     check_page(&ctl, &planted).await;
     let commands = commands();
     for row in HIDING {
@@ -307,11 +311,15 @@ async fn check_command(ctl: &Ctl, root: &Path, planted: &Planted, row: [&str; 3]
 async fn check_terminal(ctl: &Ctl, root: &Path, planted: &Planted) {
     let shell = ctl.shell(&root.join(".squall/kubeconfig"));
     if require("script, which provides a terminal", shell.run("command -v script").await.unwrap().code == 0) {
-        let script = "timeout 60 sh -c 'until grep -qs \"probe failed\" screen; do sleep 0.1; done; echo q' | \
-                      script -qfec 'stty cols 300 rows 80 && ctl watch' screen";
-        let screen = shell.run(script).await.unwrap().stdout;
-        assert!(screen.contains("Readiness probe failed"), "{screen}");
-        planted.assert_hidden("watch", &screen);
+        for flag in ["", "--show-container-output"] {
+            let script = format!(
+                "rm -f screen; timeout 60 sh -c 'until grep -qs \"probe failed\" screen; do sleep 0.1; done; echo q' | \
+                 script -qfec 'stty cols 300 rows 80 && ctl watch {flag}' screen"
+            );
+            let screen = shell.run(&script).await.unwrap().stdout;
+            assert!(screen.contains("Readiness probe failed"), "{screen}");
+            assert_eq!(planted.found_in(&screen).is_empty(), flag.is_empty(), "{screen}");
+        }
     }
 }
 
@@ -340,6 +348,24 @@ async fn check_page(ctl: &Ctl, planted: &Planted) {
         planted.assert_hidden("the read-only page", &page);
     }
     server.stop().await.unwrap();
+}
+
+/// The page of a past revision has the changed fields, among them the termination message. Only the owner can ask for it.
+async fn check_past_page(ctl: &Ctl, planted: &Planted) {
+    let changes = ctl.succeed("history pod failed -n stored -o json").await.unwrap().stdout;
+    let change: Value = serde_json::from_str(changes.lines().find(|it| it.contains("terminated")).unwrap()).unwrap();
+    let page = format!("at/{}", change["revision"].to_string().trim_matches('"'));
+    for flag in ["", " --show-container-output"] {
+        let mut server = UiServer::start(ctl, &format!("ui --share 127.0.0.1:0{flag}")).unwrap();
+        let owner = Session::open(&server.link().await.unwrap()).await.unwrap();
+        let viewer = Session::read_only(&server.link().await.unwrap()).unwrap();
+        let explanation = owner.get("card?key=pods/stored/failed").await.unwrap();
+        let shown = owner.get(&page).await.unwrap() + &explanation + &owner.live().await.unwrap();
+        assert_eq!(planted.found_in(&shown).is_empty(), flag.is_empty(), "{shown}");
+        planted
+            .assert_hidden("the read-only page", &(viewer.get(&page).await.unwrap() + &viewer.live().await.unwrap()));
+        server.stop().await.unwrap();
+    }
 }
 
 #[tokio::test]

@@ -212,7 +212,7 @@ async fn released_volume_keeps_its_claim_reference() {
 async fn crash_is_unverified_but_replacing_the_outdated_pod_is_verified() {
     let shop = Shop::with_nodes(1).await;
     shop.deploy("StatefulSet", "minReadySeconds: 5", CRASHING).await;
-    let output = shop.ctl.wait_for_text("why sts/web -n shop", "| no database").await.unwrap();
+    let output = shop.ctl.wait_for_text("why sts/web -n shop --show-container-output", "| no database").await.unwrap();
     assert!(output.contains("(unverified)") && !output.contains("(verified"), "{output}");
     shop.deploy("StatefulSet", "minReadySeconds: 5", APP).await;
     shop.fix_and_complete("sts/web", "web-0").await;
@@ -405,7 +405,7 @@ async fn output_has_no_credential() {
         "no quorum at $URL; exit 1'], env: [{name: URL, value: 'db://a:made-up@b.example.com'}]",
     );
     shop.deploy("StatefulSet", "replicas: 2, minReadySeconds: 60", &pod).await;
-    let output = shop.ctl.wait_for_text("why sts/web -n shop", "db://a:***@").await.unwrap();
+    let output = shop.ctl.wait_for_text("why sts/web -n shop --show-container-output", "db://a:***@").await.unwrap();
     assert!(!output.contains("made-up"), "{output}");
     assert!(!shop.run("why sts/web --no-logs").await.contains("quorum"));
     shop.fix_root("sts/web", "pod/web-0", "members that start together").await;

@@ -5,7 +5,7 @@ use serde::Serialize;
 use squall_collections::Order;
 use squall_why::{Diagnosis, Target};
 
-use crate::candidate::{CommandLine, Form};
+use crate::candidate::{Command, CommandLine, Form};
 use crate::judge::Verdict;
 use crate::operation::Operation;
 use crate::search::Attempt;
@@ -104,6 +104,11 @@ pub struct Log {
     pub previous: bool,
     /// The lines, oldest first.
     pub lines: Vec<String>,
+    /// Whether the lines are what the container wrote, as with `--show-container-output`. Otherwise they are only the
+    /// errors that were recognized, and may be none.
+    pub verbatim: bool,
+    /// The command that shows the log, for a POSIX shell.
+    pub command: String,
 }
 
 /// A fix, with its commands.
@@ -139,7 +144,7 @@ pub struct Cleanup {
 impl Report {
     /// Returns the report of a diagnosis, without fixes. `context` names the cluster.
     #[must_use]
-    pub fn new(diagnosis: &Diagnosis, context: &str) -> Self {
+    pub fn new(diagnosis: &Diagnosis, context: &str, command_line: &CommandLine) -> Self {
         let Diagnosis { object, explanation, .. } = diagnosis;
         let link = |link: &squall_why::Link| Link { object: link.object.clone(), message: link.message.clone() };
         let evidence = explanation.evidence.iter().map(|fact| Evidence {
@@ -162,6 +167,8 @@ impl Report {
             changes: diagnosis.changes.clone(),
             evidence: evidence.collect(),
             log: diagnosis.log.clone().map(|log| Log {
+                command: command_line.format(&Command { form: Form::Kubectl, arguments: log.arguments(), input: None }),
+                verbatim: log.is_verbatim,
                 pod: log.pod,
                 container: log.container,
                 previous: log.is_previous,

@@ -23,10 +23,14 @@ impl Report {
         lines
             .extend(shortened(self.other_causes.iter().map(|link| format!("Also: {} {}.", link.object, link.message))));
         lines.extend(shortened(self.changes.iter().map(|change| format!("In {change}."))));
-        if let Some(log) = self.log.as_ref().filter(|log| !log.lines.is_empty()) {
+        if let Some(log) = &self.log {
             let run = if log.previous { ", before its last restart" } else { "" };
-            lines.push(format!("Last log lines of container {} in pod/{}{run}:", log.container, log.pod));
+            let heading = if log.verbatim { "Last log lines" } else { "Recognized errors in the log" };
+            if !log.lines.is_empty() {
+                lines.push(format!("{heading} of container {} in pod/{}{run}:", log.container, log.pod));
+            }
             lines.extend(log.lines.iter().map(|line| format!("  | {line}")));
+            lines.extend((!log.verbatim).then(|| format!("To read the log: {}", log.command)));
         }
         lines.extend(self.unread.iter().map(|unread| format!("Could not read {unread}.")));
         lines

@@ -20,7 +20,7 @@ pub struct Secrets {
     values: BTreeSet<String>,
     /// Reports must be able to show names, labels and images, so a value that is part of one is not secret.
     names: BTreeSet<String>,
-    /// The commands and their output, which reports quote.
+    /// The commands, their output and the fields of objects, which reports quote.
     input: BTreeSet<String>,
     /// It is built from the other fields when it is first needed.
     masker: OnceLock<Masker>,
@@ -64,6 +64,8 @@ impl Secrets {
                     secrets.values.extend(secret_values(&json!({"data": {path: value}})));
                 } else if path.ends_with(".image") || path.contains(".labels.") {
                     secrets.names.insert(value.clone());
+                } else {
+                    secrets.input.insert(value.clone());
                 }
             }
         }

@@ -29,7 +29,8 @@ const MAX_FRAMES: usize = 1_200;
 
 /// Renders the recording. This can be slow.
 pub fn record(timeline: &Timeline, history: &Mutex<History>, language: Language) -> String {
-    let options = ViewOptions { language, access: Access::ReadOnly };
+    let options =
+        ViewOptions { language, access: Access::ReadOnly, container_output: squall_why::ContainerOutput::Recognized };
     let marks = history.lock().marks(timeline);
     let mut client = ClientState::default();
     let mut stamps = thin_out(history.lock().stamps(timeline));

@@ -18,7 +18,7 @@ use serde::Deserialize;
 use serde_json::json;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ResourceRef};
-use squall_why::Explanation;
+use squall_why::{Clients, ContainerOutput, Explanation};
 use tokio::net::TcpListener;
 use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
@@ -62,6 +62,8 @@ pub struct AppState {
     pub actions: mpsc::Sender<ActionRequest>,
     /// Reads objects at a revision.
     pub client: Client,
+    /// How much of a container's own text an administrator sees.
+    pub container_output: ContainerOutput,
     /// Called with a new link each time that a link is used.
     pub on_link_used: Box<dyn Fn(&str) + Send + Sync>,
 }
@@ -188,7 +190,7 @@ async fn document(
     headers: HeaderMap,
 ) -> Response {
     let accepted = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let options = ViewOptions { language: lang.unwrap_or_else(|| Language::preferred(accepted)), access };
+    let options = state.options(lang.unwrap_or_else(|| Language::preferred(accepted)), access);
     Html(page::document(options, Delivery::Served { read_only_link: &state.read_only_link }).into_string())
         .into_response()
 }
@@ -205,7 +207,7 @@ async fn live((State(state), Extension(access), Query(query)): ViewRequest) -> R
         let refusal = Ok::<_, axum::Error>(Event::default().event("refused").data(reason));
         return Sse::new(futures_util::stream::iter([refusal])).into_response();
     };
-    let options = ViewOptions { language: query.lang, access };
+    let options = state.options(query.lang, access);
     let viewer = Viewer::of(state.timeline.clone(), state.history.clone(), state.env.clone(), options);
     let updates = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
         let updates = viewer.next().await?;
@@ -228,7 +230,7 @@ async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query
         let range = state.timeline.range();
         let (first, last) = (range.start(), range.end());
         let marks = state.history.lock().marks(&state.timeline);
-        let options = ViewOptions { language: query.lang, access };
+        let options = state.options(query.lang, access);
         state.render_at(target.unwrap_or(revision), query.time, options, |ctx, Stamp { revision, time }| {
             let parts = ClientState::default().diff(ctx.regions(&marks));
             let is_end = target.is_none();
@@ -239,7 +241,7 @@ async fn past(Path(revision): Path<u64>, (State(state), Extension(access), Query
 }
 
 async fn card((State(state), Extension(access), Query(query)): ViewRequest) -> Response {
-    let options = ViewOptions { language: query.lang, access };
+    let options = state.options(query.lang, access);
     // The explanation is optional. Only API objects have one, and it cannot be computed while the apiservers have no
     // quorum.
     let explanation = tokio::time::timeout(EXPLAIN_TIMEOUT, explain(&state, query.revision, &query.key))
@@ -271,6 +273,10 @@ async fn run_blocking<T: IntoResponse + Send + 'static>(render: impl FnOnce() ->
 }
 
 impl AppState {
+    const fn options(&self, language: Language, access: Access) -> ViewOptions {
+        ViewOptions { language, access, container_output: self.container_output }
+    }
+
     /// Calls `render` with the context at `revision`, and with the point that is shown. That point has another revision
     /// if `revision` is outside the retained range.
     fn render_at<T>(
@@ -319,7 +325,8 @@ async fn explain(state: &AppState, revision: Option<u64>, key: &str) -> anyhow::
     let object = Object::from_any(&client.get(&ResourceRef::object(kind, namespace, name), "").await?)?;
     let time = revision.and_then(|revision| state.timeline.time_of(revision));
     let time = time.and_then(|time| Timestamp::from_millisecond(time).ok()).unwrap_or_else(Timestamp::now);
-    squall_why::explain_at(&client, &object, time).await?.context("this kind cannot be explained")
+    let clients = Clients { container_output: state.container_output, ..(&client).into() };
+    squall_why::explain_at(clients, &object, time).await?.context("this kind cannot be explained")
 }
 
 async fn perform_action(State(state): State<Arc<AppState>>, Submitted(form): Submitted<Form>) -> Response {

@@ -10,7 +10,7 @@ use squall_api::Object;
 use squall_client::Client;
 use squall_cluster::own_name;
 use squall_remedy::{CommandLine, Report, skip_verification, verify};
-use squall_why::Reason;
+use squall_why::{Clients, ContainerOutput, Reason};
 use tokio::sync::watch;
 
 use crate::environment::{Explained, Explanations, Fix};
@@ -32,14 +32,20 @@ const VERIFICATION_TIMEOUT: Duration = Duration::from_secs(30);
 type Unfixed = Vec<(Object, u64)>;
 
 /// Queries `why` whenever a workload has stalled, and publishes the explanations with their fixes.
-pub async fn explain_stalled(timeline: &Timeline, client: &Client, explanations: &watch::Sender<Explanations>) {
+pub async fn explain_stalled(
+    timeline: &Timeline,
+    client: &Client,
+    container_output: ContainerOutput,
+    explanations: &watch::Sender<Explanations>,
+) {
     let (unfixed, receiver) = watch::channel(Unfixed::new());
-    tokio::join!(explain(timeline, client, explanations, &unfixed), find_fixes(client, explanations, receiver));
+    let clients = Clients { container_output, ..client.into() };
+    tokio::join!(explain(timeline, clients, explanations, &unfixed), find_fixes(client, explanations, receiver));
 }
 
 async fn explain(
     timeline: &Timeline,
-    client: &Client,
+    clients: Clients<'_>,
     explanations: &watch::Sender<Explanations>,
     unfixed: &watch::Sender<Unfixed>,
 ) {
@@ -61,7 +67,7 @@ async fn explain(
                 .is_none_or(|(revision, time)| revision != revision_now || time.elapsed() > MAX_EXPLANATION_AGE)
         {
             let start = Instant::now();
-            match squall_why::survey(client, "", Timestamp::now()).await {
+            match squall_why::survey(clients, "", Timestamp::now()).await {
                 Ok(stuck) => {
                     let (mut known, mut needy) = (BTreeMap::new(), Unfixed::new());
                     for (object, explanation) in stuck {
@@ -124,9 +130,10 @@ async fn best_fix(client: &Client, object: &Object) -> Result<Option<Fix>, squal
         Reason::RollingUpdate => skip_verification(&diagnosis, "its client may still run"),
         _ => verify(client.into(), &diagnosis, VERIFICATION_TIMEOUT).await,
     };
-    let mut report = Report::new(&diagnosis, "");
-    let program = vec![own_name().to_owned()];
-    report.set_fixes(attempts, &CommandLine { program, flags: Vec::new(), implicit_kubeconfig: None });
+    let command_line =
+        CommandLine { program: vec![own_name().to_owned()], flags: Vec::new(), implicit_kubeconfig: None };
+    let mut report = Report::new(&diagnosis, "", &command_line);
+    report.set_fixes(attempts, &command_line);
     Ok(report.fixes.into_iter().next().map(|fix| Fix {
         is_verified: fix.is_verified(),
         is_plain: fix.is_plain,

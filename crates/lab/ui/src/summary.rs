@@ -6,7 +6,7 @@ use squall_api::author::Author;
 use squall_api::difference::{Difference, differences};
 use squall_api::{Error, Kind, Object};
 use squall_journal::{Change, Value};
-use squall_why::masking::{Masker, masked_versions};
+use squall_why::masking::{ContainerOutput, Masker, masked_versions, with_quoted_output};
 
 /// The maximum displayed length of a value, in characters.
 const MAX_VALUE_LENGTH: usize = 60;
@@ -25,10 +25,13 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Compares the object before and after a change. Objects of an unknown kind are not compared.
-    pub fn of(kind: Option<Kind>, change: &Change) -> Result<Self, Error> {
+    /// Compares the object before and after a change. Objects of an unknown kind are not compared. `output` says how
+    /// much of a termination message, or of the output of a probe or a hook, is kept.
+    pub fn of(kind: Option<Kind>, change: &Change, output: ContainerOutput) -> Result<Self, Error> {
         let json = |value: &Option<Value>| match (kind, value) {
-            (Some(kind), Some(value)) => Ok(Some(Object::decode(kind, &value.bytes)?.to_json())),
+            (Some(kind), Some(value)) => {
+                Ok(Some(with_quoted_output(Object::decode(kind, &value.bytes)?, output).to_json()))
+            }
             _ => Ok::<_, Error>(None),
         };
         let versions = [json(&change.previous)?, json(&change.value)?].map(Option::unwrap_or_default);

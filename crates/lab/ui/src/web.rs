@@ -6,6 +6,7 @@ use std::sync::Arc;
 use anyhow::ensure;
 use parking_lot::Mutex;
 use squall_cluster::Cluster;
+use squall_why::ContainerOutput;
 use tokio::net::TcpListener;
 use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
@@ -37,6 +38,7 @@ pub struct Ui {
     auth: Auth,
     cluster: Cluster,
     recorded: Option<RecordedLoad>,
+    container_output: ContainerOutput,
 }
 
 impl Ui {
@@ -51,6 +53,7 @@ impl Ui {
             auth: Auth::new(&read_only_address.to_string()),
             cluster,
             recorded: None,
+            container_output: ContainerOutput::Recognized,
         })
     }
 
@@ -58,6 +61,12 @@ impl Ui {
     #[must_use]
     pub fn with_requests(self, recorded: Option<RecordedLoad>) -> Self {
         Self { recorded, ..self }
+    }
+
+    /// Sets how much of a container's own text the page shows. The read-only view never shows any.
+    #[must_use]
+    pub fn showing(self, container_output: ContainerOutput) -> Self {
+        Self { container_output, ..self }
     }
 
     /// Also serves the read-only view at `address`, and returns its link.
@@ -99,6 +108,7 @@ impl Ui {
             env,
             actions,
             client: client.clone(),
+            container_output: self.container_output,
             on_link_used: Box::new(opened),
         });
         let timeline = &*state.timeline;
@@ -140,7 +150,7 @@ impl Ui {
             served = serving => served,
             error = following => Err(error.into()),
             () = poll_members(&dir, &client, &processes_sender, &poll_now) => Ok(()),
-            () = explain_stalled(timeline, &client, &explanations_sender) => Ok(()),
+            () = explain_stalled(timeline, &client, state.container_output, &explanations_sender) => Ok(()),
             () = present.publish(&env_sender) => Ok(()),
             () = perform_actions(&present, &client, requests) => Ok(()),
         }

@@ -6,7 +6,7 @@ use squall_api::kinds::OneKind;
 
 use crate::explanation::Evidence;
 use crate::log::Log;
-use crate::masking::masked;
+use crate::masking::{masked, without_word};
 use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::text::printable;
@@ -219,6 +219,20 @@ impl Finding {
 
     pub fn with_log(self, log: Option<&Log>) -> Self {
         Self { log: log.filter(|log| !log.lines.is_empty()).cloned(), ..self.external() }
+    }
+
+    /// Masks `word`, which only a container's output has, and which may therefore be a password. The cause remains.
+    pub fn hiding(mut self, word: &str) -> Self {
+        for link in self.chain.iter_mut().chain(&mut self.other_causes) {
+            let [namespace, name] = [&link.target.namespace, &link.target.name].map(|it| without_word(it, word));
+            *link = Link::new(Target { namespace, name, ..link.target }, &without_word(&link.message, word));
+        }
+        let facts = self.evidence.iter_mut().map(|fact| &mut fact.message);
+        for text in self.advice.iter_mut().chain(&mut self.last_resorts).chain(facts) {
+            *text = without_word(text, word);
+        }
+        self.remedies.retain(|remedy| without_word(&remedy.summary, word) == remedy.summary);
+        Self { missing: self.missing.filter(|target| target.name != word), ..self }
     }
 
     /// Records that `share` of the requests fail now, even if the cause may still clear.

@@ -12,6 +12,7 @@ mod explanation;
 mod finding;
 mod helm;
 mod images;
+mod known_errors;
 mod listing;
 mod log;
 pub mod masking;
@@ -40,6 +41,7 @@ pub use finding::{Link, Outlook};
 pub use helm::{is_release, release, release_of};
 pub use images::correct_image_name;
 pub use log::Log;
+pub use masking::ContainerOutput;
 pub use reader::Clients;
 pub use reason::Reason;
 pub use remedy::{Action, Cleanup, Remedy, Target};
@@ -225,27 +227,29 @@ pub async fn releases(
 /// # Errors
 /// If the related objects cannot be read.
 pub async fn explain(client: &Client, object: &Object) -> Result<Option<Explanation>, Error> {
-    explain_at(client, object, squall_platform::time::now()).await
+    explain_at(client.into(), object, squall_platform::time::now()).await
 }
 
 /// Explains what an object was waiting for at the time `now`. The client must read the cluster as of that time.
 ///
 /// # Errors
 /// If the related objects cannot be read.
-pub async fn explain_at(client: &Client, object: &Object, now: Timestamp) -> Result<Option<Explanation>, Error> {
+pub async fn explain_at(clients: Clients<'_>, object: &Object, now: Timestamp) -> Result<Option<Explanation>, Error> {
     let analyze = |snapshot: &Snapshot| {
         explains(object.kind()).then(|| root_cause::diagnose(snapshot, object, &Need::Completion).explanation)
     };
-    Clients { reads_logs: object.kind().is_custom(), ..client.into() }
-        .run(&mut Snapshot::of(object, now), analyze)
-        .await
+    Clients { reads_logs: object.kind().is_custom(), ..clients }.run(&mut Snapshot::of(object, now), analyze).await
 }
 
 /// Explains the blocked built-in objects of a namespace. This reads less than [`diagnose_all`].
 ///
 /// # Errors
 /// If a request fails. Kinds that the user may not read are skipped.
-pub async fn survey(client: &Client, namespace: &str, now: Timestamp) -> Result<Vec<(Object, Explanation)>, Error> {
+pub async fn survey(
+    clients: Clients<'_>,
+    namespace: &str,
+    now: Timestamp,
+) -> Result<Vec<(Object, Explanation)>, Error> {
     let analyze = |snapshot: &Snapshot| {
         let explain = |object: &Object| {
             let explanation = root_cause::diagnose(snapshot, object, &Need::Completion).explanation;
@@ -253,5 +257,5 @@ pub async fn survey(client: &Client, namespace: &str, now: Timestamp) -> Result<
         };
         survey::built_in_objects(snapshot, namespace).into_iter().filter_map(explain).collect()
     };
-    Clients { reads_logs: false, ..client.into() }.run(&mut Snapshot::at(now), analyze).await
+    Clients { reads_logs: false, ..clients }.run(&mut Snapshot::at(now), analyze).await
 }

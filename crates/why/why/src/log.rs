@@ -1,10 +1,11 @@
 //! The end of a container's log.
 
-use crate::masking::Quoter;
-
-/// The last lines of a container's output.
+/// The last lines of a container's output. Any text from them has to pass through a [`Quoter`](crate::masking::Quoter)
+/// before it enters a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Log {
+    /// The namespace of the pod.
+    pub namespace: String,
     /// The name of the pod.
     pub pod: String,
     /// The name of the container.
@@ -13,10 +14,10 @@ pub struct Log {
     pub is_previous: bool,
     /// The lines, oldest first. In a [`Diagnosis`](crate::Diagnosis), they are safe to print.
     pub lines: Vec<String>,
+    /// Whether `lines` are what the container wrote. Otherwise they are only the errors that were recognized in that.
+    pub is_verbatim: bool,
     /// The lines before `lines`. They are searched, but not shown.
     pub(crate) earlier: Vec<String>,
-    /// Any text from the log has to pass through this before it enters a message.
-    pub(crate) quoter: Quoter,
 }
 
 impl Log {
@@ -24,13 +25,11 @@ impl Log {
         self.earlier.iter().chain(&self.lines).rev().map(String::as_str)
     }
 
-    /// Returns the log as a diagnosis shows it.
-    pub(crate) fn quoted(self) -> Self {
-        if self.quoter.is_verbatim() {
-            return self;
-        }
-        let lines = self.lines.iter().map(|line| self.quoter.quote(line)).collect();
-        Self { lines, earlier: Vec::new(), ..self }
+    /// Returns the arguments with which kubectl or `squall` shows this log.
+    #[must_use]
+    pub fn arguments(&self) -> Vec<String> {
+        let words = ["logs", &self.pod, "-c", &self.container, "-n", &self.namespace];
+        words.into_iter().chain(self.is_previous.then_some("--previous")).map(str::to_owned).collect()
     }
 }
 

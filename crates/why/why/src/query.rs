@@ -3,7 +3,6 @@
 use squall_api::labels::Selector;
 use squall_api::{Kind, Object};
 
-use crate::masking::Quoter;
 use crate::remedy::Target;
 
 /// A read from a cluster.
@@ -11,7 +10,7 @@ use crate::remedy::Target;
 pub(crate) enum Query {
     List { kind: Kind, namespace: String, labels: String, fields: String },
     Get(Target),
-    Log { pod: Target, container: String, span: LogSpan, quoter: Quoter },
+    Log { pod: Target, container: String, span: LogSpan },
     CustomKinds,
 }
 

@@ -9,7 +9,7 @@ use squall_client::{Client, Error, LogsRequest, Reason, ResourceRef};
 use squall_collections::Order;
 
 use crate::log::{Log, folded};
-use crate::masking::masked;
+use crate::masking::{ContainerOutput, masked};
 use crate::query::{LogSpan, Query};
 use crate::remedy::Target;
 use crate::root_cause::RECENT_SECONDS;
@@ -36,11 +36,13 @@ pub struct Clients<'a> {
     pub secret_names: Option<&'a Client>,
     /// Whether the logs of containers are read.
     pub reads_logs: bool,
+    /// How much of a container's own text a diagnosis shows.
+    pub container_output: ContainerOutput,
 }
 
 impl<'a> From<&'a Client> for Clients<'a> {
     fn from(objects: &'a Client) -> Self {
-        Self { objects, secret_names: None, reads_logs: true }
+        Self { objects, secret_names: None, reads_logs: true, container_output: ContainerOutput::Recognized }
     }
 }
 
@@ -48,6 +50,7 @@ impl Clients<'_> {
     /// Runs `analyze`, and fetches the objects that it looked up but the snapshot lacked. Repeats this until nothing is
     /// left to fetch. No query is sent twice.
     pub(crate) async fn run<T>(self, snapshot: &mut Snapshot, analyze: impl Fn(&Snapshot) -> T) -> Result<T, Error> {
+        snapshot.container_output = self.container_output;
         loop {
             let result = analyze(snapshot);
             let queries = std::mem::take(&mut *snapshot.unanswered());
@@ -91,7 +94,7 @@ impl Clients<'_> {
                 Response::objects(vec![Object::from_any(&client.get(&target.resource(), "").await?)?])
             }
             Query::Log { .. } if !self.reads_logs => Response::Withheld,
-            Query::Log { pod, container, span, quoter } => {
+            Query::Log { pod, container, span } => {
                 let is_previous = *span == LogSpan::Previous;
                 let since_seconds = match span {
                     LogSpan::Current | LogSpan::Previous => None,
@@ -108,10 +111,10 @@ impl Clients<'_> {
                 let mut earlier = tokio::time::timeout(LOG_TIMEOUT, self.last_lines(pod, request, count))
                     .await
                     .map_err(|_| Error::Config("its kubelet did not respond in time".to_owned()))??;
-                let (pod, container) = (printable(&pod.name), printable(container));
+                let [namespace, pod, container] = [&pod.namespace, &pod.name, container].map(|name| printable(name));
                 let shown = if since_seconds.is_some() { 0 } else { SHOWN_LOG_LINES };
                 let lines = folded(&earlier.split_off(earlier.len().saturating_sub(shown)));
-                Response::Log(Log { pod, container, is_previous, lines, earlier, quoter: quoter.clone() })
+                Response::Log(Log { namespace, pod, container, is_previous, lines, is_verbatim: true, earlier })
             }
             Query::CustomKinds => {
                 Response::CustomKinds(self.objects.kinds("").await?.iter().filter_map(served_kind).collect())

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Event, Node, Pod, Service};
@@ -19,6 +19,7 @@ use squall_network_policy::Policy;
 
 use crate::listing::Listing;
 use crate::log::Log;
+use crate::masking::{ContainerOutput, Quoter, names_of};
 use crate::query::Query;
 use crate::remedy::Target;
 use crate::walk::Walk;
@@ -43,6 +44,9 @@ pub struct Snapshot {
     walk: Mutex<Walk>,
     /// Whether a read that keeps failing is only named. Otherwise it is an error, which the caller can retry.
     pub(crate) accepts_gaps: bool,
+    pub(crate) container_output: ContainerOutput,
+    /// The names in `responses`. They are collected when a quotation first needs them.
+    names: OnceLock<Arc<BTreeSet<String>>>,
 }
 
 /// The objects that differ from those in the cluster. `None` stands for a deleted object.
@@ -103,12 +107,21 @@ impl Snapshot {
 
     pub(crate) fn insert(&mut self, query: Query, response: Response) {
         self.responses.insert(query, Arc::new(response));
+        self.names.take();
+    }
+
+    /// Returns the quoter for the output of `pod`, or of a pod that no longer exists.
+    pub(crate) fn quoter<'a>(&self, pod: impl Into<Option<&'a Pod>>) -> Quoter {
+        let objects = self.responses.values().filter_map(|response| response.listing()).flat_map(|it| &it.objects);
+        let names = self.names.get_or_init(|| Arc::new(names_of(objects))).clone();
+        pod.into().map(Quoter::of).unwrap_or_default().knowing(names).showing(self.container_output)
     }
 
     /// Returns a snapshot with the same responses, for another analysis.
     pub(crate) fn reuse(&self) -> Self {
         let (named, responses) = (self.named.clone(), self.responses.clone());
-        Self { named, responses, accepts_gaps: self.accepts_gaps, ..Self::at(self.now) }
+        let (accepts_gaps, container_output) = (self.accepts_gaps, self.container_output);
+        Self { named, responses, accepts_gaps, container_output, ..Self::at(self.now) }
     }
 
     /// Runs `analyze` on the cluster as it would be after `changes`. That cluster has no logs. The reads that the

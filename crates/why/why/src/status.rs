@@ -4,7 +4,6 @@ use squall_api::core::v1::{ContainerStateTerminated, ContainerStatus, Node, Pod}
 use squall_api::kinds::{is_pod_ready, pod_condition};
 
 use crate::log::Log;
-use crate::masking::Quoter;
 use crate::query::{LogSpan, Query};
 use crate::remedy::Target;
 use crate::snapshot::{Response, Snapshot};
@@ -76,7 +75,7 @@ pub fn log<'a>(snapshot: &'a Snapshot, pod: &Pod, status: &ContainerStatus) -> O
 }
 
 pub fn read_log<'a>(snapshot: &'a Snapshot, pod: &Pod, container: &str, span: LogSpan) -> Option<&'a Log> {
-    let query = Query::Log { pod: Target::of(pod), container: container.to_owned(), span, quoter: Quoter::of(pod) };
+    let query = Query::Log { pod: Target::of(pod), container: container.to_owned(), span };
     if let Response::Log(log) = snapshot.lookup(query)? { Some(log) } else { None }
 }
 

@@ -7,11 +7,16 @@ use clap::Args;
 use squall_cluster::own_name;
 use squall_lab::help::examples_below;
 
-#[derive(Debug, Args)]
-#[command(after_help = format!("Press q to quit. \"{} ui\" shows a more detailed view in a browser.", own_name()))]
-pub struct WatchArgs {}
+use super::why::ContainerOutputArgs;
 
 #[derive(Debug, Args)]
+#[command(after_help = format!("Press q to quit. \"{} ui\" shows a more detailed view in a browser.", own_name()))]
+pub struct WatchArgs {
+    #[command(flatten)]
+    pub container_output: ContainerOutputArgs,
+}
+
+#[derive(Debug, Default, Args)]
 #[command(after_help = examples_below(
     "The UI has cluster-admin permissions. Each login link works once, in one browser; a new link is printed after \
      each use.\n\nTo connect from another machine: ssh -L 8080:127.0.0.1:8080 HOST",
@@ -33,4 +38,6 @@ pub struct UiArgs {
     /// The connection is not encrypted.
     #[arg(long, value_name = "IP:PORT")]
     pub share: Option<SocketAddr>,
+    #[command(flatten)]
+    pub container_output: ContainerOutputArgs,
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
+use squall_why::ContainerOutput;
 
 #[derive(Debug, Args)]
 pub struct WhyArgs {
@@ -29,7 +30,23 @@ pub struct WhyArgs {
     /// Do not read or print the logs of containers
     #[arg(long)]
     pub no_logs: bool,
+    #[command(flatten)]
+    pub container_output: ContainerOutputArgs,
     /// Stop trying fixes after this long
     #[arg(long, value_name = "DURATION", default_value = "30s", value_parser = squall_api::duration::parse)]
     pub verify_timeout: Duration,
+}
+
+// The flag that `why`, `ui` and `watch` share.
+#[derive(Debug, Default, Args)]
+pub struct ContainerOutputArgs {
+    /// Show what containers have written, which may contain passwords, instead of only the recognized errors
+    #[arg(long)]
+    show_container_output: bool,
+}
+
+impl ContainerOutputArgs {
+    pub const fn selected(&self) -> ContainerOutput {
+        if self.show_container_output { ContainerOutput::Verbatim } else { ContainerOutput::Recognized }
+    }
 }

@@ -88,7 +88,7 @@ async fn dispatch(command: Command, global: &Global) -> Result<(), Failure> {
         Command::Doctor(args) => doctor::run(&args),
         Command::Demo(args) => demo::run(args).await,
         Command::Ui(args) => ui::run(global, args).await,
-        Command::Watch(_) => watch::run(global).await,
+        Command::Watch(args) => watch::run(global, args.container_output.selected()).await,
         Command::Cluster(command) => cluster::run(command, &local_cluster(global)?, namespace).await,
         Command::Snapshot(command) => snapshot::run(global, command).await,
         Command::Grpc(command) => grpc::run(global, command).await,

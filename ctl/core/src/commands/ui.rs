@@ -37,7 +37,8 @@ pub async fn serve(source: Source<'_>, args: &UiArgs) -> Result<(), Failure> {
             Source::Journal(journal) => (RecordedLoad::read(journal)?, replay(journal, &replay_dir).await?),
             Source::ClusterDir(dir) => (None, Cluster::open(dir, Lifetime::Detached)?),
         };
-        let mut ui = Ui::open(cluster, args.port).await?.with_requests(requests);
+        let mut ui =
+            Ui::open(cluster, args.port).await?.with_requests(requests).showing(args.container_output.selected());
         let shared = match args.share {
             Some(address) => Some(ui.share(address).await?),
             None => None,

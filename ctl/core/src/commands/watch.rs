@@ -4,6 +4,7 @@ use std::io::IsTerminal;
 
 use squall_cluster::{Cluster, Lifetime, own_name};
 use squall_ui::terminal;
+use squall_why::ContainerOutput;
 
 use crate::cli::Global;
 use crate::cluster_selection::local_cluster;
@@ -13,7 +14,7 @@ use crate::interruption::Interruption;
 
 /// Shows a cluster until the user quits: either the local cluster in a directory, or an external cluster from the
 /// kubeconfig.
-pub async fn run(global: &Global) -> Result<(), Failure> {
+pub async fn run(global: &Global, output: ContainerOutput) -> Result<(), Failure> {
     if !std::io::stdout().is_terminal() {
         return Err(Failure::error(format!(
             "standard output is not a terminal; in a script, use \"{} get --watch -o json\"",
@@ -30,7 +31,7 @@ pub async fn run(global: &Global) -> Result<(), Failure> {
         let namespace = context.namespace.as_str();
         let namespaces: &[&str] = if context.explicit_namespace.is_some() { &[namespace] } else { &["", namespace] };
         return tokio::select! {
-            result = terminal::watch_external(&context.client, namespaces) => Ok(result?),
+            result = terminal::watch_external(&context.client, namespaces, output) => Ok(result?),
             _ = interruption.wait() => Ok(()),
         };
     }
@@ -38,7 +39,7 @@ pub async fn run(global: &Global) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     // The terminal is restored in both cases: when the user quits, and when a signal cancels the view.
     tokio::select! {
-        result = terminal::watch(&cluster) => Ok(result?),
+        result = terminal::watch(&cluster, output) => Ok(result?),
         _ = interruption.wait() => Ok(()),
     }
 }

@@ -63,7 +63,7 @@ pub fn events(ctx: &RenderContext<'_>) -> Region {
                 li {
                     time { (clock(event.time.as_millisecond())) }
                     " " b.bad[event.is_warning] { (event.reason) } " " (event.about)
-                    @if ctx.access == Access::Admin { ": " (ctx.view.message_of(event)) }
+                    @if ctx.access == Access::Admin { ": " (ctx.view.message_of(event, ctx.container_output)) }
                     @if event.count > 1 { span.soft { " (" (event.count) " ×)" } }
                 }
             }

@@ -18,7 +18,7 @@ pub enum Delivery<'a> {
 /// Renders the whole page, with empty regions.
 #[must_use]
 pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
-    let ViewOptions { language, access } = options;
+    let ViewOptions { language, access, .. } = options;
     let is_file = matches!(delivery, Delivery::File { .. });
     let lost = [
         "Lost the connection to squall. If it has exited, restart it and open the new link.",
@@ -60,7 +60,7 @@ pub fn document(options: ViewOptions, delivery: Delivery<'_>) -> Markup {
     }
 }
 
-fn menu(ViewOptions { language, access }: ViewOptions, delivery: Delivery<'_>) -> Markup {
+fn menu(ViewOptions { language, access, .. }: ViewOptions, delivery: Delivery<'_>) -> Markup {
     html! {
         nav {
             button id="talk" title=(language.select(["full screen with large type (f)", "전체 화면, 큰 글씨 (f)"])) {

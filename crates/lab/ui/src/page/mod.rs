@@ -27,6 +27,7 @@ use std::sync::Arc;
 
 use maud::{Markup, html};
 use squall_journal::Change;
+use squall_why::ContainerOutput;
 
 use crate::environment::Environment;
 use crate::language::{Language, Text};
@@ -53,6 +54,8 @@ pub enum Access {
 pub struct ViewOptions {
     pub language: Language,
     pub access: Access,
+    /// How much of a container's own text an administrator sees.
+    pub container_output: ContainerOutput,
 }
 
 /// The point in time that is shown.
@@ -78,6 +81,7 @@ pub struct RenderContext<'a> {
     moment: Moment<'a>,
     language: Language,
     access: Access,
+    container_output: ContainerOutput,
     apps: Vec<App<'a>>,
     /// The Service that is under load, and the results of its recent requests.
     under_load: Option<(&'a Service, Recent<'a>)>,
@@ -88,7 +92,8 @@ impl<'a> RenderContext<'a> {
     pub fn of(view: &'a ClusterView, env: &'a Environment, moment: Moment<'a>, options: ViewOptions) -> Self {
         let load = env.load.as_ref();
         let under_load = load.and_then(|load| Some((view.service(&load.service)?, Recent::of(&load.periods))));
-        Self { view, env, moment, language: options.language, access: options.access, apps: view.apps(), under_load }
+        let ViewOptions { language, access, container_output } = options;
+        Self { view, env, moment, language, access, container_output, apps: view.apps(), under_load }
     }
 
     /// Renders all regions of the page, with `marks` on the request chart and the slider.

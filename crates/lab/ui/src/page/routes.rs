@@ -98,7 +98,11 @@ mod tests {
         let route = json!({"kind": "HTTPRoute", "spec": {"rules": [{"matches": matches, "backendRefs": backends}]}});
         let view = ClusterView { routes: [("a".into(), Route::all_of(&route))].into(), ..ClusterView::default() };
         for (access, secrets) in [(Access::Admin, 2), (Access::ReadOnly, 0)] {
-            let options = ViewOptions { language: Language::English, access };
+            let options = ViewOptions {
+                language: Language::English,
+                access,
+                container_output: squall_why::ContainerOutput::Recognized,
+            };
             let items = region(&RenderContext::of(&view, &Environment::default(), Moment::Now, options)).items;
             let page: String = items.into_iter().map(|(_, markup)| markup.0).collect();
             assert!([">99.9%", ">0.1%", ">0%", "no such Service"].iter().all(|text| page.contains(text)), "{page}");

@@ -185,7 +185,11 @@ mod tests {
     use crate::view::{ClusterView, Pod, Set};
 
     fn shown(view: &ClusterView) -> String {
-        let options = ViewOptions { language: Language::English, access: Access::Admin };
+        let options = ViewOptions {
+            language: Language::English,
+            access: Access::Admin,
+            container_output: squall_why::ContainerOutput::Recognized,
+        };
         let items = region(&RenderContext::of(view, &Environment::default(), Moment::Now, options)).items;
         items.into_iter().map(|(_, markup)| markup.0).collect()
     }

@@ -47,7 +47,7 @@ fn render_change(change: &Change, ctx: &RenderContext<'_>) -> Markup {
     let (collection, rest) = change.key.split_once('/').unwrap_or((&change.key, ""));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
     let kind = Kind::find(group, plural).map(Kind::stored);
-    let summary = (ctx.access == Access::Admin).then(|| Summary::of(kind, change));
+    let summary = (ctx.access == Access::Admin).then(|| Summary::of(kind, change, ctx.container_output));
     let fields: Vec<String> = summary.iter().flatten().flat_map(Summary::notable).collect();
     let action = match (&change.previous, &change.value) {
         (None, _) => ["created", "생성:"],

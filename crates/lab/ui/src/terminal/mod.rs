@@ -21,6 +21,7 @@ use crossterm::terminal::{
 use crossterm::{execute, queue};
 use squall_client::Client;
 use squall_cluster::Cluster;
+use squall_why::ContainerOutput;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -35,14 +36,14 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(100);
 ///
 /// # Errors
 /// If there is no terminal, or the cluster cannot be followed.
-pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
+pub async fn watch(cluster: &Cluster, output: ContainerOutput) -> anyhow::Result<()> {
     let client = cluster.client()?;
     let timeline = Timeline::with_max_bytes(0);
     let (publisher, env) = watch::channel(Environment::default());
     let never_notified = tokio::sync::Notify::new();
     let _screen = Screen::enter()?;
     tokio::select! {
-        result = show(&timeline, env) => result,
+        result = show(&timeline, env, output) => result,
         () = poll_members(cluster.dir(), &client, &publisher, &never_notified) => Ok(()),
         error = timeline.follow(client.journal(u64::MAX, true)) => Err(error.into()),
     }
@@ -53,12 +54,12 @@ pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
 ///
 /// # Errors
 /// If there is no terminal, or the cluster cannot be watched.
-pub async fn watch_external(client: &Client, namespaces: &[&str]) -> anyhow::Result<()> {
+pub async fn watch_external(client: &Client, namespaces: &[&str], output: ContainerOutput) -> anyhow::Result<()> {
     let timeline = Timeline::with_max_bytes(0);
     let (publisher, env) = watch::channel(Environment::default());
     let _screen = Screen::enter()?;
     tokio::select! {
-        result = show(&timeline, env) => result,
+        result = show(&timeline, env, output) => result,
         error = external::follow(&timeline, client, namespaces, &publisher) => Err(error.into()),
     }
 }
@@ -109,7 +110,11 @@ fn draw(rows: &[panel::Line]) -> io::Result<()> {
     stdout().flush()
 }
 
-async fn show(timeline: &Timeline, mut env: watch::Receiver<Environment>) -> anyhow::Result<()> {
+async fn show(
+    timeline: &Timeline,
+    mut env: watch::Receiver<Environment>,
+    output: ContainerOutput,
+) -> anyhow::Result<()> {
     let mut keys = keys()?;
     let mut updates = timeline.updates();
     let mut pace = interval(REDRAW_INTERVAL);
@@ -126,7 +131,7 @@ async fn show(timeline: &Timeline, mut env: watch::Receiver<Environment>) -> any
                     updates.borrow_and_update();
                     let env = env.borrow_and_update().clone();
                     let (columns, height) = size()?;
-                    draw(&timeline.with_latest(|view| screen::rows(view, &env, columns.into(), height.into())))?;
+                    draw(&timeline.with_latest(|view| screen::rows(view, &env, output, columns.into(), height.into())))?;
                     needs_redraw = false;
                 }
             }

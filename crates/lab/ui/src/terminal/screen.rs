@@ -7,6 +7,7 @@ use crossterm::style::Color;
 use jiff::tz::TimeZone;
 use squall_cluster::{MemberReport, ProcessState, Role};
 use squall_collections::Order;
+use squall_why::ContainerOutput;
 
 use super::panel::{Line, Panel, Span, stacked};
 use crate::abbreviation::short_version;
@@ -21,12 +22,18 @@ const MAX_CELLS: usize = 60;
 const MAX_EVENTS: usize = 8;
 
 /// Returns the rows of the whole screen.
-pub fn rows(view: &ClusterView, env: &Environment, columns: usize, height: usize) -> Vec<Line> {
+pub fn rows(
+    view: &ClusterView,
+    env: &Environment,
+    output: ContainerOutput,
+    columns: usize,
+    height: usize,
+) -> Vec<Line> {
     let panels = [
         Panel { title: "control plane", lines: members(env), share: 0 },
         Panel { title: "workloads", lines: workloads(view), share: 2 },
         Panel { title: "nodes", lines: nodes(view), share: 2 },
-        Panel { title: "events", lines: events(view), share: 1 },
+        Panel { title: "events", lines: events(view, output), share: 1 },
     ];
     let mut rows = vec![summary(view)];
     rows.extend(stacked(&panels, columns, height.saturating_sub(1)));
@@ -147,13 +154,16 @@ fn nodes(view: &ClusterView) -> Vec<Line> {
     view.nodes.values().map(node).collect()
 }
 
-fn events(view: &ClusterView) -> Vec<Line> {
+fn events(view: &ClusterView, output: ContainerOutput) -> Vec<Line> {
     let mut events: Vec<_> = view.events.values().collect();
     events.order_by_key(|event| Reverse(event.time));
     let line = |event: &crate::view::Event| {
         let time = event.time.to_zoned_datetime(TimeZone::system()).strftime("%H:%M:%S").to_string();
         let colour = if event.is_warning { Color::DarkRed } else { Color::Reset };
-        vec![Span::coloured(format!("{time} {} {}: {}", event.reason, event.about, view.message_of(event)), colour)]
+        vec![Span::coloured(
+            format!("{time} {} {}: {}", event.reason, event.about, view.message_of(event, output)),
+            colour,
+        )]
     };
     events.into_iter().take(MAX_EVENTS).map(line).collect()
 }
@@ -217,7 +227,7 @@ mod tests {
             };
             view.pods.insert(name.into(), pod);
         }
-        let rows = rows(&view, &Environment::default(), 80, 30);
+        let rows = rows(&view, &Environment::default(), ContainerOutput::Recognized, 80, 30);
         assert_eq!(rows.len(), 30);
         let text: String = rows.iter().flatten().map(|span| span.text.as_str()).collect();
         assert!(text.contains("revision 7") && text.contains("1 of 2 pods ready"), "{text}");

@@ -20,7 +20,7 @@ use squall_api::apps::v1 as apps;
 use squall_api::batch::v1 as batch;
 use squall_api::core::v1 as core;
 use squall_collections::Order;
-use squall_why::masking::Quoter;
+use squall_why::ContainerOutput;
 
 pub(crate) use app::App;
 pub use node::{Event, Node, Service};
@@ -127,12 +127,12 @@ impl ClusterView {
         self.services.get(format!("services/{name}").as_str())
     }
 
-    /// Returns the message of an event. The output of a probe or a hook may have the value of a Secret, which is masked.
+    /// Returns the message of an event, with as much of the output of a probe or a hook as `output` says.
     #[must_use]
-    pub fn message_of(&self, event: &Event) -> String {
+    pub fn message_of(&self, event: &Event, output: ContainerOutput) -> String {
         let Some(key) = &event.pod else { return event.message.clone() };
-        let unknown = Quoter::default();
-        self.pods.get(key.as_str()).map_or(&unknown, |pod| &pod.quoter).quote_event(&event.reason, &event.message)
+        let quoter = self.pods.get(key.as_str()).map(|pod| pod.quoter.clone()).unwrap_or_default();
+        quoter.showing(output).quote_event(&event.reason, &event.message)
     }
 
     /// Returns the ReplicaSets of a Deployment or the Jobs of a CronJob, given the owner's UID, oldest first.

@@ -20,6 +20,8 @@ impl Report {
             secrets.masker.add_input(line);
             *line = secrets.redacted(line, Origin::Input);
         }
+        // A reason may be the error of a tool such as Helm, which can repeat any value.
+        self.skipped.iter().for_each(|skipped| secrets.masker.add_input(&skipped.reason));
         let redacted = |text: &str| secrets.redacted(text, Origin::Squall);
         let without_values = |text: &str| secrets.masker.mask(text, Origin::Squall);
         for finding in &mut self.findings {

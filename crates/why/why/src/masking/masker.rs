@@ -1,7 +1,8 @@
 //! Masks known secret values in a text.
 //!
 //! A Secret often holds settings such as `unit: seconds`. Masking that word in Squall's own sentences would garble them,
-//! and reveal the value. So an [ordinary](is_ordinary) value is masked only where the text quotes its input.
+//! and reveal the value. So in those sentences, a value with the [form of a word](is_word) is masked only where it may
+//! have come from the input.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::ops::Range;
@@ -10,13 +11,15 @@ use serde_json::Value;
 
 use super::credentials::MASK;
 use super::names::public_names;
+use super::shape::{is_trivial, is_word};
 use super::spellings::{parts, spellings};
-use super::words::is_ordinary;
 
 /// Values of at least this length are indexed by their start, and are also found inside a longer word.
 const START_LEN: usize = 4;
 /// A shorter value is part of many names and numbers by chance.
 const DISTINCT_LEN: usize = 6;
+/// A word of this length rarely is in both the input and a sentence of Squall by chance.
+const RARE_WORD_LEN: usize = 8;
 /// A longer text does not count as a name.
 const MAX_NAME_LEN: usize = 1_024;
 /// The most characters that are searched on each side of a value for the end of its word.
@@ -31,6 +34,8 @@ pub struct Masker {
     short: BTreeSet<String>,
     /// The [`phrase`] of each place in the input that has a value.
     phrases: HashSet<String>,
+    /// The values that the input has outside its Secrets. Squall may quote these in any layout.
+    repeated: HashSet<String>,
 }
 
 /// Who wrote a text.
@@ -67,12 +72,18 @@ impl Masker {
 
     /// Notes where an input text has values, so that they are masked wherever Squall quotes that text.
     pub fn add_input(&mut self, text: &str) {
-        let phrases = Vec::from_iter(self.find(text, Origin::Input).map(|range| phrase(text, range)));
-        self.phrases.extend(phrases);
+        for range in Vec::from_iter(self.find(text, Origin::Input)) {
+            self.repeated.insert(text[range.clone()].to_owned());
+            self.phrases.insert(phrase(text, range));
+        }
     }
 
-    /// Calls [`Self::add_input`] for the fields of an object, as YAML or a command line would show them.
+    /// Calls [`Self::add_input`] for the fields of an object, as YAML or a command line would show them. A Secret is
+    /// skipped, because it is masked by its structure.
     pub fn add_input_fields(&mut self, object: &Value) {
+        if object["kind"] == "Secret" {
+            return;
+        }
         object.as_array().into_iter().flatten().for_each(|item| self.add_input_fields(item));
         if let (Some(name), Some(value)) = (object["name"].as_str(), object["value"].as_str()) {
             self.add_input(&format!("{name}={value}"));
@@ -139,7 +150,7 @@ impl Masker {
             let length: usize = common.map(|(character, _)| character.len_utf8()).sum();
             (length == value.len() || (length >= DISTINCT_LEN && text[length..].starts_with('…'))).then_some(length)
         });
-        let is_short_value = |start: &str| self.short.contains(start) && !is_ordinary(start);
+        let is_short_value = |start: &str| self.short.contains(start) && !is_trivial(start);
         long.chain((1..START_LEN).filter(move |length| text.get(..*length).is_some_and(is_short_value)))
     }
 
@@ -148,7 +159,15 @@ impl Masker {
         let (before, value, after) = (&text[..range.start], &text[range.clone()], &text[range.end..]);
         let is_count = value.bytes().all(|byte| byte.is_ascii_digit())
             && (before.ends_with(" of ") || after.starts_with(" of ") || after.starts_with(" requests"));
-        (is_count || value.split(' ').all(is_ordinary)) && !self.phrases.contains(&phrase(text, range))
+        let word = widened(text, range.clone(), char::is_alphanumeric);
+        // Squall's sentences have no word in the place of a password, as in `pin=WORD`, `"WORD"` or `user:WORD@host`.
+        let (before, after) = (&text[..word.start], &text[word.end..]);
+        let is_data = before.ends_with(['=', ':'])
+            || after.starts_with('@')
+            || ['"', '\''].into_iter().any(|quote| before.ends_with(quote) && after.starts_with(quote));
+        let is_from_input = self.repeated.contains(value) && (value.len() >= RARE_WORD_LEN || value == text);
+        let is_own_word = is_word(&text[word]) && !is_data && !is_from_input;
+        (is_count || is_trivial(value) || is_own_word) && !self.phrases.contains(&phrase(text, range))
     }
 }
 
@@ -172,9 +191,11 @@ fn is_in_name(value: &str, name: &str) -> bool {
 
 /// Returns whether the text at `range` is only a piece of another word or number, like `quest` in `requests`.
 fn is_coincidence(text: &str, range: Range<usize>) -> bool {
-    let word = &text[widened(text, range.clone(), char::is_alphanumeric)];
-    let is_number = range.len() < DISTINCT_LEN && word.bytes().all(|byte| byte.is_ascii_digit());
-    word.len() > range.len() && (range.len() < START_LEN || is_number || is_ordinary(word))
+    let place = widened(text, range.clone(), char::is_alphanumeric);
+    // A value may follow the letter of a flag directly, as in `mysql -pVALUE`.
+    let (word, is_flag) = (&text[place.clone()], text[..place.start].ends_with('-'));
+    let is_word_or_number = (is_word(word) && !is_flag) || word.bytes().all(|byte| byte.is_ascii_digit());
+    word.len() > range.len() && (range.len() < START_LEN || (range.len() < DISTINCT_LEN && is_word_or_number))
 }
 
 /// Returns what identifies the place of a value in any layout: its whole word, such as `--pin=VALUE`, or else the value
@@ -217,8 +238,9 @@ mod tests {
             ["k9Zq7xW2pL5vB8nM3cX6zA1sD4fG7hJ0qE9rT2yU", "qzjxkvwfpgqzjxkvwfpgqzjxkvwfpgqzjxkvwfpg", &"4711".repeat(10)]
         {
             for value in (4..=40).map(|length| &whole[..length]) {
-                let masker = masker(value, "web");
+                let mut masker = masker(value, "web");
                 for template in ["%", "--pin=%", "mysql -p% db", "as shop/%@db", "{\"a\": \"%\"}", "with %."] {
+                    masker.add_input(&template.replace('%', value));
                     for origin in [Origin::Input, Origin::Squall] {
                         assert_eq!(masker.mask(&template.replace('%', value), origin), template.replace('%', MASK));
                     }
@@ -227,6 +249,19 @@ mod tests {
                 let login = BASE64_STANDARD.encode(format!("shop:{value}\n"));
                 assert!(masker.mask(&login, Origin::Squall).contains(MASK), "{value}");
             }
+        }
+    }
+
+    #[test]
+    fn password_of_words_is_masked_in_any_layout() {
+        let mut masker = masker("swordfish herring", "web");
+        masker.add("open the door");
+        masker.add_input("PIN swordfish");
+        for (text, expected) in [
+            ("it calls swordfish, with open the door", "it calls ***, with ***"),
+            ("a=herring, \"herring\", shop/herring@db", "a=***, \"***\", shop/***@db"),
+        ] {
+            assert_eq!(masker.mask(text, Origin::Squall), expected);
         }
     }
 

@@ -5,22 +5,25 @@
 //! | --- | --- |
 //! | The Secret itself | [`masked_versions`], by its structure |
 //! | Any other text, if the values are known | [`Masker`] |
-//! | The output of a container, if the values are unknown | [`Quoter`], which keeps only ordinary words |
+//! | The output of a container, if the values are unknown | [`Quoter`], which keeps only a recognized error and known names |
 //! | Any text that may have a credential from elsewhere | [`mask_credentials`], by its form |
 
+mod cluster_names;
 mod credentials;
+mod excerpt;
 mod masker;
 mod names;
 mod quoter;
 mod secret;
+mod shape;
 mod spellings;
-mod words;
 
+pub(crate) use cluster_names::names_of;
 pub(crate) use credentials::masked;
 pub use credentials::{MASK, is_credential_name, mask_credentials};
+pub(crate) use excerpt::without_word;
 pub use masker::{Masker, Origin};
 pub use names::public_names;
-pub use quoter::Quoter;
+pub use quoter::{ContainerOutput, Quoter, with_quoted_output};
 pub use secret::{masked_versions, secret_values};
 pub use spellings::values_in_file;
-pub(crate) use words::is_ordinary;

@@ -14,6 +14,7 @@ use squall_workload::site::Site;
 use super::reference;
 use super::wait::{self, MAX_FOLLOWED};
 use crate::finding::Finding;
+use crate::masking::is_credential_name;
 use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::Snapshot;
@@ -54,13 +55,14 @@ impl Line {
         !self.script.is_partial && self.script.programs().all(is_utility)
     }
 
-    /// Returns the text with the values of its variables. It is searched for names like a line of a log.
+    /// Returns the text with the values of its variables. It is searched for names like a line of a log, so
+    /// variables that are named like a credential are not expanded.
     pub fn expanded(&self) -> String {
         let line = format!(" {}", self.settings.line.join(" "));
         let mut parts = line.split('$');
         let start = parts.next().unwrap_or_default().to_owned();
         parts.take(MAX_VARIABLES).map(split_name).fold(start, |text, (name, rest)| {
-            match literal(&self.settings, name) {
+            match literal(&self.settings, name).filter(|_| !is_credential_name(name)) {
                 Some(value) => text + &value + rest.strip_prefix('}').unwrap_or(rest),
                 None => text + "$" + name + rest,
             }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use squall_api::{Kind, Object};
 
-use super::{forecast, graph, harm, known_errors, observation, workload_paths};
+use super::{forecast, graph, harm, observation, workload_paths};
 use crate::diagnosis::Diagnosis;
 use crate::explanation::{Evidence, Explanation};
 use crate::finding::{Finding, Outlook};
-use crate::log::Log;
-use crate::masking::MASK;
+use crate::known_errors::meaning_of;
 use crate::reason::Reason;
-use crate::snapshot::Snapshot;
+use crate::remedy::{Remedy, Target};
+use crate::snapshot::{Snapshot, as_pod};
 use crate::survey::explainable_kinds;
 use crate::text::counted;
 use crate::walk::Need;
@@ -59,15 +59,11 @@ fn describe_examined(snapshot: &Snapshot, need: &Need) -> String {
 fn conclude(snapshot: &Snapshot, object: &Object, finding: Finding) -> Diagnosis {
     let finding = harm::review(snapshot, finding);
     let explanation = summarize(object, &finding);
-    let mut finding = known_errors::explain(finding);
-    let log = finding.log.clone().map(Log::quoted);
-    if let Some(log) = log.as_ref().filter(|log| !log.quoter.is_verbatim()) {
-        let Log { pod, container, is_previous, .. } = log;
-        let command = format!("logs {pod} -c {container}{}", if *is_previous { " --previous" } else { "" });
-        let advice =
-            format!("the pod uses a Secret, so only common words of its log are shown; \"{command}\" shows all");
-        finding.last_resorts.extend(log.lines.iter().any(|line| line.contains(MASK)).then_some(advice));
-    }
+    let finding = with_known_error(finding);
+    let log = finding.log.clone().map(|log| {
+        let pod = snapshot.known(&Target::new(Kind::Pod, &log.namespace, &log.pod)).and_then(as_pod);
+        snapshot.quoter(pod).quote_log(log)
+    });
     Diagnosis {
         examined: None,
         loses_requests: finding.loses_requests(),
@@ -85,6 +81,25 @@ fn conclude(snapshot: &Snapshot, object: &Object, finding: Finding) -> Diagnosis
         unread: Vec::new(),
         snapshot: Arc::default(),
     }
+}
+
+/// Looks for a well-known error in `finding`, and inserts its meaning as the first piece of advice. Does nothing if the
+/// finding has a remedy other than a rollback.
+fn with_known_error(mut finding: Finding) -> Finding {
+    use Reason::{BackOff, BackoffLimit, Condition, CrashLoop, Failed, Init, Probe, ProbeKills, Running, Sync};
+    // If the root cause is vague, like a crash loop, search all messages and the log. Otherwise search only the root
+    // cause's message, because the other errors are just its effects.
+    let is_symptom = matches!(
+        finding.reason,
+        BackOff | BackoffLimit | Condition | CrashLoop | Failed | Init | Probe | ProbeKills | Running | Sync
+    ) || finding.outlook == Outlook::Complete;
+    let links = finding.chain.iter().chain(&finding.other_causes).map(|link| &link.message);
+    let messages = links.chain(finding.log.iter().flat_map(|log| log.lines.iter().rev()));
+    let meaning = messages.take(if is_symptom { usize::MAX } else { 1 }).find_map(|message| meaning_of(message));
+    if let Some(meaning) = meaning.filter(|_| finding.remedies.iter().all(Remedy::is_rollback)) {
+        finding.advice.insert(0, format!("this error usually means that {meaning}"));
+    }
+    finding
 }
 
 /// Joins the root cause and the last two links of the chain into one sentence.

@@ -17,14 +17,14 @@ use super::endpoints::Endpoints;
 use super::policy::{denial, narrow_policy, policies, target_of, view};
 use super::service_port::{Client, Port};
 use super::wait::{self, MAX_FOLLOWED};
-use super::workload::{Controller, Workload};
+use super::workload::{Controller, Workload, containers};
 use super::{command, logged_errors, output, program, reference, service};
 use crate::finding::{Finding, Outlook};
 use crate::log::REPEATED;
-use crate::masking::{Quoter, is_ordinary, masked};
+use crate::masking::masked;
 use crate::reason::Reason;
 use crate::remedy::Target;
-use crate::snapshot::{Snapshot, as_service, typed};
+use crate::snapshot::{Snapshot, typed};
 use crate::text::mentions;
 use crate::walk::Need;
 
@@ -55,6 +55,8 @@ struct Address {
     port: Option<u16>,
     /// Whether the word is certainly a host. Only then is a missing Service of that name reported.
     is_certain: bool,
+    /// Whether the word is from a log, and may therefore be a password.
+    is_logged: bool,
 }
 
 /// A pod that may fail to reach others.
@@ -71,7 +73,11 @@ pub fn follow(workload: &Workload<'_>, pod: &Pod, mut own: Finding) -> Finding {
     use Reason::{CrashLoop, Failed, Init, Probe, ProbeKills, Running};
     let is_open = matches!(own.reason, CrashLoop | Failed | Init | Probe | ProbeKills | Running);
     let Some(cause) = is_open.then(|| awaited(workload, pod, &own)).flatten() else {
-        return if is_open { program::with_concerns(workload, pod, output::with_fatal_error(pod, own)) } else { own };
+        return if is_open {
+            program::with_concerns(workload, pod, output::with_fatal_error(workload.snapshot, pod, own))
+        } else {
+            own
+        };
     };
     // A rollback helps only if the new revision calls a wrong address.
     own.remedies.retain(|remedy| matches!(cause.reason, Reason::Service | Reason::Config) && remedy.is_rollback());
@@ -92,16 +98,19 @@ pub fn of_ready_pod(snapshot: &Snapshot, pod: &Pod) -> Option<Finding> {
         let mut seen = BTreeSet::new();
         let mut failures = log.newest_first().filter(|line| is_about_call(line) && mentions(line, &output::TROUBLE));
         found.extend(failures.find_map(|line| {
-            let logged = caller.logged_addresses(line).into_iter().filter(|it| it.is_certain || is_known(it));
+            let logged = logged_addresses(line).into_iter().filter(|it| it.is_certain || is_known(it));
             let cause = logged.filter(|it| seen.insert((it.host.clone(), it.port))).find_map(|address| {
                 is_known(&address).then(|| caller.blocked_lookup()).flatten().or_else(|| caller.call(&address))
             })?;
-            Some(cause.so(&object, format!("is ready, but logs that this call fails: {}", log.quoter.quote(line))))
+            Some(cause.so(
+                &object,
+                format!("is ready, but logs that this call fails: {}", snapshot.quoter(pod).quote_line(log, line)),
+            ))
         }));
     }
     let profiles = pod.spec.containers.iter().filter_map(|container| program::profile(&workload, pod, container));
     for to in profiles.flat_map(|profile| profile.calls) {
-        let address = Address { host: to.host, port: to.port, is_certain: true };
+        let address = Address { host: to.host, port: to.port, is_certain: true, is_logged: false };
         let name = caller.hosts.parse(&address.host, &pod.metadata.namespace);
         let service = name.and_then(|name| snapshot.get(Kind::Service, name.namespace, name.name));
         let Some(cause) = service.and_then(|_| caller.blocked_lookup()).or_else(|| caller.call(&address)) else {
@@ -142,8 +151,8 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     }
     let lines = own.log.iter().flat_map(|log| log.newest_first());
     let lines: Vec<&str> = lines.filter(|it| is_about_call(it) || mentions(it, &output::TROUBLE)).take(5).collect();
-    let mut texts = lines.iter().copied().chain(is_waiting.then_some(command.as_str()));
-    if let Some(cause) = texts.find_map(|text| reference::in_text(snapshot, namespace, text)) {
+    let named = lines.iter().find_map(|line| reference::in_log(snapshot, namespace, pod, own.log.as_ref()?, line));
+    if let Some(cause) = named.or_else(|| is_waiting.then(|| reference::in_text(snapshot, namespace, &command))?) {
         return Some(cause);
     }
     let lines: Vec<&str> = lines.into_iter().filter(|line| is_about_call(line)).collect();
@@ -159,8 +168,10 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     let caller = Caller::new(workload, pod);
     let logged: Vec<Address> = lines.iter().flat_map(|line| addresses(line)).collect();
     let calls = program::profile(workload, pod, container).unwrap_or_default().calls;
-    let mut configured: Vec<Address> =
-        calls.into_iter().map(|to| Address { host: to.host, port: to.port, is_certain: true }).collect();
+    let mut configured: Vec<Address> = calls
+        .into_iter()
+        .map(|to| Address { host: to.host, port: to.port, is_certain: true, is_logged: false })
+        .collect();
     // An address in the container's settings may be unused. Ignore it if the log names hosts, but not this one.
     let names_host = logged.iter().any(|address| address.is_certain);
     configured.retain_mut(|address| {
@@ -171,7 +182,7 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
     // An address in the command may be unused too, unless the container is waiting for something.
     let mut scripted = addresses(&command);
     scripted.retain(|address| is_waiting || !names_host || logged.iter().any(|other| other.host == address.host));
-    let logged = lines.iter().flat_map(|line| caller.logged_addresses(line));
+    let logged = lines.iter().flat_map(|line| logged_addresses(line));
     let mut all: Vec<Address> = logged.chain(scripted).chain(configured).collect();
     all.retain(|it| it.is_certain || caller.hosts.find(&it.host, namespace).is_some());
     all.order_by_key(|address| address.port.is_none());
@@ -185,6 +196,10 @@ fn awaited(workload: &Workload<'_>, pod: &Pod, own: &Finding) -> Option<Finding>
             let dns = fails_lookup.then(|| snapshot.get(Kind::Service, "kube-system", "kube-dns"))??;
             service::unreachable(snapshot, &dns.into(), None)
         })
+}
+
+fn logged_addresses(line: &str) -> Vec<Address> {
+    addresses(line).into_iter().map(|address| Address { is_logged: true, ..address }).collect()
 }
 
 /// Returns each word of a text as an address. A port follows its host after `:`, a space or the word `port`.
@@ -204,7 +219,12 @@ fn addresses(text: &str) -> Vec<Address> {
             || (is_lookup && BEFORE_HOST.contains(&before));
         let is_word =
             BEFORE_HOST.contains(&host) || ["or", "for", "resolution", "does", "not", "failed"].contains(&host);
-        (is_host && !is_word && !host.contains(['_', '$'])).then(|| Address { host: host.to_owned(), port, is_certain })
+        (is_host && !is_word && !host.contains(['_', '$'])).then(|| Address {
+            host: host.to_owned(),
+            port,
+            is_certain,
+            is_logged: false,
+        })
     });
     found.collect()
 }
@@ -217,27 +237,36 @@ impl<'a> Caller<'a> {
         Self { workload, pod, services, hosts }
     }
 
-    /// Returns the addresses in a line of the pod's log that a finding may name. If the pod uses a Secret, an unknown
-    /// host or port may be its value.
-    fn logged_addresses(&self, line: &str) -> Vec<Address> {
-        let mut found = addresses(line);
-        if Quoter::of(self.pod).is_verbatim() {
-            return found;
-        }
-        found.retain(|Address { host, port, is_certain }| {
-            let namespace = &self.pod.metadata.namespace;
-            let name =
-                self.hosts.parse(host, namespace).filter(|_| *is_certain || self.hosts.find(host, namespace).is_some());
-            let named = name.and_then(|name| self.workload.snapshot.get(Kind::Service, name.namespace, name.name));
-            match named.and_then(as_service).or_else(|| self.services.iter().find(|it| it.spec.cluster_ip == *host)) {
-                Some(known) => port.is_none_or(|port| service::port(known, port.into()).is_some()),
-                None => is_ordinary(host),
-            }
-        });
-        found
+    /// Finds why a call to `address` fails. The finding masks a host or a port that only the log has.
+    fn call(&self, address: &Address) -> Option<Finding> {
+        let finding = self.failure_of_call(address)?;
+        let quoter = self.workload.snapshot.quoter(self.pod);
+        let name = self.hosts.parse(&address.host, &self.pod.metadata.namespace);
+        let port = address.port.map(|port| port.to_string());
+        let words = [address.host.as_str()].into_iter().chain(name.into_iter().flat_map(|it| [it.name, it.namespace]));
+        let words = Vec::from_iter(words.chain(port.as_deref()).filter(|it| address.is_logged && !quoter.may_show(it)));
+        let configured = if words.is_empty() { BTreeSet::new() } else { self.configured_words() };
+        Some(words.into_iter().filter(|word| !configured.contains(*word)).fold(finding, Finding::hiding))
     }
 
-    fn call(&self, address: &Address) -> Option<Finding> {
+    /// Returns the hosts, their labels and the ports that the pod's settings and commands have.
+    fn configured_words(&self) -> BTreeSet<String> {
+        let mut words = BTreeSet::new();
+        for container in containers(&self.pod.spec) {
+            let calls = program::profile(self.workload, self.pod, container).unwrap_or_default().calls;
+            let scripted = addresses(&command::Line::read(self.pod, container).expanded());
+            let all =
+                calls.into_iter().map(|to| (to.host, to.port)).chain(scripted.into_iter().map(|to| (to.host, to.port)));
+            for (host, port) in all {
+                words.extend(
+                    host.split('.').chain([host.as_str()]).map(str::to_owned).chain(port.map(|it| it.to_string())),
+                );
+            }
+        }
+        words
+    }
+
+    fn failure_of_call(&self, address: &Address) -> Option<Finding> {
         let (snapshot, host) = (self.workload.snapshot, &address.host);
         if let Some(service) = self.services.iter().find(|service| service.spec.cluster_ip == *host) {
             return self.call_service(service, None, address.port);

@@ -7,7 +7,6 @@ use squall_api::resource::Quantity;
 use super::workload::{Workload, containers, containers_mut};
 use super::{output, peer, probe};
 use crate::finding::Finding;
-use crate::masking::Quoter;
 use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::event_time;
@@ -31,13 +30,13 @@ pub fn diagnose(
     let snapshot = workload.snapshot;
     let end = status::last_exit(snapshot, pod, status)?;
     let name = &container.name;
-    let quoter = Quoter::of(pod);
+    let quoter = snapshot.quoter(pod);
     let restarts = counted(status.restart_count, "restart");
     let crashed = |reason, what: String| {
         Finding::stuck(reason, Target::of(pod), format!("has a container {name} that {what} ({restarts})"))
     };
     if matches!(end.reason.as_str(), "StartError" | "ContainerCannotRun") && !end.message.contains("OOM") {
-        let finding = crashed(Reason::StartError, format!("cannot be started: {}", quoter.quote(&end.message)))
+        let finding = crashed(Reason::StartError, format!("cannot be started: {}", quoter.quote_end(end)))
             .remedies(workload.rollback());
         let advice = match end.message.contains("error mounting") {
             true => "correct that mountPath or subPath; a subPath that its volume lacks is mounted as a directory",
@@ -80,7 +79,9 @@ pub fn diagnose(
             _ => "correct the error in the container's log",
         };
         let write = output.lines().rfind(|line| mentions(line, &[READ_ONLY]));
-        let cause = write.map(|line| format!(" after a write to a {READ_ONLY}: {}", quoter.quote(line)));
+        let cause = log
+            .zip(write)
+            .map(|(log, line)| format!(" after a write to a {READ_ONLY}: {}", quoter.quote_line(log, line)));
         crashed(Reason::CrashLoop, format!("exits with code {}{}", end.exit_code, cause.unwrap_or_default()))
             .remedies(allow_writing(workload, pod, container, &output))
             .advise(advice)

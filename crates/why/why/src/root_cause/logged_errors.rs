@@ -14,7 +14,6 @@ use squall_workload::service_ports::running_containers;
 use super::time_limits::RECENT_SECONDS;
 use crate::finding::Finding;
 use crate::log::Log;
-use crate::masking::Quoter;
 use crate::query::LogSpan;
 use crate::reason::Reason;
 use crate::remedy::Target;
@@ -54,8 +53,8 @@ pub fn of_servers(snapshot: &Snapshot, pods: &[&Pod]) -> Option<Finding> {
     let logs = logs(snapshot, pods, LogSpan::Recent);
     let warnings = || Lines::of(&logs, |line| LEVEL.is_match(line)).filter(Lines::is_repeated);
     Some(match Lines::of(&logs, is_error) {
-        Some(errors) => errors.quote("error", ""),
-        None => warnings()?.quote("warning", ""),
+        Some(errors) => errors.quote(snapshot, "error", ""),
+        None => warnings()?.quote(snapshot, "warning", ""),
     })
 }
 
@@ -81,20 +80,23 @@ pub fn of_controller(
             let age = seconds_since_change(snapshot, path, controllers);
             let later = (age < RECENT_SECONDS).then(|| logs(snapshot, controllers, LogSpan::LastSeconds(age)));
             if later.is_some_and(|later| !Lines::of(&later, is_route_error).is_some_and(|it| it.is_repeated())) {
-                let doubt = errors.quote("error", " for this route, not repeated since its path last changed,");
+                let doubt =
+                    errors.quote(snapshot, "error", " for this route, not repeated since its path last changed,");
                 return ControllerErrors { cause: None, doubt: Some(doubt) };
             }
             let cause = errors
-                .quote("error", " for this route")
+                .quote(snapshot, "error", " for this route")
                 .so(route, format!("is served by this controller in namespace {}", errors.pod.metadata.namespace));
             ControllerErrors { cause: Some(cause), doubt: None }
         }
-        Some(errors) => ControllerErrors { cause: None, doubt: Some(errors.quote("error", " for this route")) },
+        Some(errors) => {
+            ControllerErrors { cause: None, doubt: Some(errors.quote(snapshot, "error", " for this route")) }
+        }
         None => {
             let general = Lines::of(&recent, |line| is_error(line) && !line.contains(" HTTP/"));
             ControllerErrors {
                 cause: None,
-                doubt: general.map(|it| it.quote("error", " that may concern other routes")),
+                doubt: general.map(|it| it.quote(snapshot, "error", " that may concern other routes")),
             }
         }
     }
@@ -126,7 +128,7 @@ fn is_error(line: &str) -> bool {
 /// The matching lines of the log that has most of them.
 struct Lines<'a> {
     pod: &'a Pod,
-    container: &'a str,
+    log: &'a Log,
     count: usize,
     example: &'a str,
 }
@@ -139,7 +141,7 @@ impl<'a> Lines<'a> {
             let is_access = |line: &&&str| line.contains("\" 5");
             let requests = lines.iter().filter(is_access).count();
             let count = if requests > 0 { requests } else { lines.len() };
-            Some(Self { pod, container: &log.container, count, example: lines.iter().min_by_key(is_access)? })
+            Some(Self { pod, log, count, example: lines.iter().min_by_key(is_access)? })
         });
         all.max_by_key(|lines| lines.count)
     }
@@ -148,11 +150,16 @@ impl<'a> Lines<'a> {
         self.count >= REPEATED_LINES
     }
 
-    fn quote(&self, noun: &str, subject: &str) -> Finding {
-        let (count, minutes, example) =
-            (counted(self.count, noun), RECENT_SECONDS / 60, Quoter::of(self.pod).quote(self.example));
-        let message =
-            format!("logged {count}{subject} in the last {minutes} minutes (container {}): {example}", self.container);
+    fn quote(&self, snapshot: &Snapshot, noun: &str, subject: &str) -> Finding {
+        let (count, minutes, example) = (
+            counted(self.count, noun),
+            RECENT_SECONDS / 60,
+            snapshot.quoter(self.pod).quote_line(self.log, self.example),
+        );
+        let message = format!(
+            "logged {count}{subject} in the last {minutes} minutes (container {}): {example}",
+            self.log.container
+        );
         Finding::progressing(Reason::Route, Target::of(self.pod), message).external()
     }
 }

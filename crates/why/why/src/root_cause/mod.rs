@@ -18,7 +18,6 @@ mod dispatch;
 mod forecast;
 mod graph;
 mod harm;
-mod known_errors;
 mod observation;
 mod time_limits;
 mod typo;

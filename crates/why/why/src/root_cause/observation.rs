@@ -108,7 +108,7 @@ fn unresolved_warning(snapshot: &Snapshot, event: &Event) -> Option<Link> {
         true => "was deleted, but had",
         false => "has",
     };
-    let message = reference::quote_warning(None, event);
+    let message = reference::quote_warning(snapshot, None, event);
     Some(Link::new(target, &format!("{state} the warning {}: {message}", event.reason)))
 }
 
@@ -131,8 +131,8 @@ fn of_pods(workload: &Workload<'_>) -> Option<Finding> {
         let pod = workload.active_pods().next().filter(|_| workload.object.kind() == Kind::Pod)?;
         let log = status::log(workload.snapshot, pod, pod.status.container_statuses.first()?)?;
         let line = log.newest_first().next().filter(|line| mentions(line, &output::TROUBLE))?;
-        let own =
-            Finding::progressing(Reason::Running, Target::of(pod), format!("last logged: {}", log.quoter.quote(line)));
+        let message = format!("last logged: {}", workload.snapshot.quoter(pod).quote_line(log, line));
+        let own = Finding::progressing(Reason::Running, Target::of(pod), message);
         Some(connection::follow(workload, pod, own.with_log(Some(log))))
     })
 }

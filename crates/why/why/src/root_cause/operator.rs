@@ -119,9 +119,11 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
     // Read the logs of several replicas, because any of them may be the leader.
     let pods = snapshot.at_most(MAX_REPLICAS, "logs of a controller", workload.active_pods());
     let logs: Vec<_> = pods
-        .flat_map(|pod| pod.status.container_statuses.iter().filter_map(move |it| status::log(snapshot, pod, it)))
+        .flat_map(|pod| {
+            pod.status.container_statuses.iter().filter_map(move |it| Some((pod, status::log(snapshot, pod, it)?)))
+        })
         .collect();
-    let lines = || logs.iter().flat_map(|log| log.newest_first().map(|line| (&log.quoter, line)));
+    let lines = || logs.iter().flat_map(|source| source.1.newest_first().map(move |line| (source, line)));
     let is_about_object = |line: &str| {
         line.split(|it: char| !it.is_alphanumeric() && !"-.".contains(it))
             .any(|word| word.trim_end_matches('.') == meta.name)
@@ -135,10 +137,10 @@ pub fn blocker(snapshot: &Snapshot, object: &Object, duty: &str) -> Option<Findi
         meta.deletion_timestamp.is_some() || !mentions(&object.to_json()["status"].to_string(), &["fail", "error"]);
     let general =
         || lines().find(|(_, line)| is_silent && mentions(line, &subjects) && mentions(line, &output::TROUBLE));
-    if let Some((quoter, line)) = lines().find(|(_, line)| is_about_object(line)).or_else(general) {
-        let finding =
-            found(format!("and logs: {}", quoter.quote(line))).advise("remove the cause that the controller logs");
-        return Some(finding.because(reference::in_text(snapshot, &meta.namespace, line)).external());
+    if let Some((&(pod, log), line)) = lines().find(|(_, line)| is_about_object(line)).or_else(general) {
+        let finding = found(format!("and logs: {}", snapshot.quoter(pod).quote_line(log, line)))
+            .advise("remove the cause that the controller logs");
+        return Some(finding.because(reference::in_log(snapshot, &meta.namespace, pod, log, line)).external());
     }
     let mut variables = workload.template.spec.containers.iter().flat_map(|it| &it.env);
     let scope =

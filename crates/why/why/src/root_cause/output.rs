@@ -9,9 +9,10 @@ use squall_api::{Kind, Object};
 use super::workload::{Workload, uses_host_path};
 use crate::finding::{Finding, Link};
 use crate::log::Log;
-use crate::masking::Quoter;
+use crate::masking::MASK;
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
+use crate::snapshot::Snapshot;
 use crate::status::claims_of;
 use crate::text::{between, mentions};
 
@@ -36,6 +37,9 @@ const LOCK_WORDS: [&str; 8] = ["flock", "leadership", "lease", "lock", "locked",
 /// These words indicate a held lock if the log line also has one of the `LOCK_WORDS`.
 const CONTENTION: [&str; 10] =
     ["acquire", "already", "can't", "could not", "held", "in use", "is locked", "obtain", "timeout", "unavailable"];
+const VERBS: [&str; 8] = ["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"];
+const SUBRESOURCES: [&str; 9] =
+    ["status", "scale", "finalizers", "log", "exec", "eviction", "binding", "proxy", "token"];
 
 /// Searches the log of an unready pod for a known cause, starting from the last line.
 pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Option<Finding> {
@@ -48,7 +52,7 @@ pub fn known_cause(workload: &Workload<'_>, pod: &Pod, log: Option<&Log>) -> Opt
 
 /// Searches the log for a fatal error, and adds it as the cause of `own`, the pod's diagnosis so far. If a probe fails
 /// after a fatal error, the probe itself is not at fault.
-pub fn with_fatal_error(pod: &Pod, mut own: Finding) -> Finding {
+pub fn with_fatal_error(snapshot: &Snapshot, pod: &Pod, mut own: Finding) -> Finding {
     let Some(log) = &own.log else { return own };
     let is_fatal = |line: &&str| {
         !line.trim_start().starts_with("at ")
@@ -67,18 +71,43 @@ pub fn with_fatal_error(pod: &Pod, mut own: Finding) -> Finding {
         }
         own.advice = vec!["correct the error in the container's log before you change the probe".to_owned()];
     }
-    let message = format!("logs an error in {}: {}", log.container, log.quoter.quote(line));
+    let message = format!("logs an error in {}: {}", log.container, snapshot.quoter(pod).quote_line(log, line));
     own.chain.insert(0, Link::new(Target::of(pod), &message));
     own
 }
 
 fn missing_permission(workload: &Workload<'_>, pod: &Pod, line: &str) -> Option<Finding> {
     let request = between(line.split_once("system:serviceaccount:")?.1, " cannot ", "\n")?;
-    let request = Quoter::of(pod).quote(request);
+    let request = denied_request(workload.snapshot, pod, &request.replace("\\\"", "\""));
     let account = workload.neighbor(Kind::ServiceAccount, &pod.spec.service_account_name);
     let finding = Finding::stuck(Reason::Permission, account, format!("may not {request}"))
         .so(Target::of(pod), "logs this denial");
     Some(finding.advise("if the app should have this permission, add it to the role of its service account"))
+}
+
+/// Rebuilds a request like `list resource "pods" in API group "" in the namespace "shop"` from the terms of the API.
+fn denied_request(snapshot: &Snapshot, pod: &Pod, request: &str) -> String {
+    let quoter = snapshot.quoter(pod);
+    let shown = |word, is_known: bool| if is_known || quoter.may_show(word) { word } else { MASK };
+    let verb = request.split(' ').next().unwrap_or_default();
+    let mut text = shown(verb, VERBS.contains(&verb)).to_owned();
+    if let Some(resource) = between(request, "resource \"", "\"") {
+        let (plural, part) = resource.split_once('/').map_or((resource, None), |(plural, part)| (plural, Some(part)));
+        let group = between(request, "API group \"", "\"");
+        let name = group.map_or_else(|| plural.to_owned(), |group| format!("{plural}.{group}"));
+        let is_served = snapshot.kind(&name).is_some();
+        let part = part.map(|part| format!("/{}", shown(part, SUBRESOURCES.contains(&part)))).unwrap_or_default();
+        text.extend([format!(" resource \"{}{part}\"", shown(plural, is_served))]);
+        text.extend(group.map(|group| format!(" in API group \"{}\"", shown(group, is_served))));
+    }
+    let namespace = between(request, "in the namespace \"", "\"");
+    // The quoter knows the name of a namespace only if that namespace is read.
+    if namespace.is_some_and(|name| name != pod.metadata.namespace) {
+        snapshot.all("namespaces", "");
+    }
+    text.extend(namespace.map(|name| format!(" in the namespace \"{}\"", shown(name, false))));
+    text.extend(request.contains("at the cluster scope").then_some(" at the cluster scope"));
+    text
 }
 
 /// Recognizes a pod that waits for the endpoints of its own Service. The wait can also show as a failed DNS lookup,

@@ -14,7 +14,6 @@ use super::{
 };
 use crate::finding::Finding;
 use crate::helm::HOOK;
-use crate::masking::Quoter;
 use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::Snapshot;
@@ -85,9 +84,10 @@ pub fn with_gate(snapshot: &Snapshot, pod: &Pod, finding: Finding) -> Finding {
     let is_gated = pod_condition(pod, "Ready").is_some_and(|ready| ready.reason == "ReadinessGatesNotReady");
     let finding = match event(&["Unhealthy"]) {
         _ if is_gated => finding.at(Reason::ReadinessGate),
-        Some(event) => finding
-            .at(Reason::Probe)
-            .citing(event, format!("event Unhealthy: {}", Quoter::of(pod).quote_event(&event.reason, &event.message))),
+        Some(event) => finding.at(Reason::Probe).citing(
+            event,
+            format!("event Unhealthy: {}", snapshot.quoter(pod).quote_event(&event.reason, &event.message)),
+        ),
         None if event(&["NodeNotReady"]).is_some() => finding.at(Reason::Node),
         None => finding.at(Reason::Probe),
     };
@@ -195,7 +195,7 @@ fn failing_container(workload: &Workload<'_>, pod: &Pod, status: &ContainerStatu
                     format!(
                         "cannot start its container {} ({reason}): {}",
                         status.name,
-                        Quoter::of(pod).quote(message)
+                        workload.snapshot.quoter(pod).quote_waiting(&waiting)
                     ),
                 )
                 .remedies(workload.rollback())

@@ -9,7 +9,6 @@ use super::workload::{Controller, Workload, containers};
 use super::{change, output};
 use crate::finding::Finding;
 use crate::log::Log;
-use crate::masking::Quoter;
 use crate::reason::Reason;
 use crate::remedy::{Remedy, Target};
 use crate::snapshot::Snapshot;
@@ -21,6 +20,9 @@ const MISCONFIGURED_SECONDS: i64 = 60;
 /// How long a proposed startup probe gives the app to start.
 const STARTUP_SECONDS: i32 = 600;
 const PATIENT_TIMEOUT_SECONDS: i32 = 10;
+/// These stand in for the message of an event that has expired.
+const UNREPORTED_READINESS: &str = "its readiness probe fails";
+const UNREPORTED_FAILURE: &str = "the probe fails";
 
 /// Diagnoses a running container that is not ready.
 pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status: &ContainerStatus) -> Finding {
@@ -33,8 +35,7 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
     let has_failed_for = |seconds| !is_starting && workload.has_elapsed(pod, since, delay.saturating_add(seconds));
     let is_overdue = has_failed_for(workload.allowed_seconds());
     let event = last_failure(workload, pod, container, kind);
-    let (Some(probe), Some(message)) = (probe.as_deref(), event.or(is_overdue.then_some("its readiness probe fails")))
-    else {
+    let (Some(probe), Some(message)) = (probe.as_deref(), event.or(is_overdue.then_some(UNREPORTED_READINESS))) else {
         let delay = if delay > 0 { format!(" (initialDelaySeconds {delay})") } else { String::new() };
         let message =
             format!("is running, but the probes of its container {} have not passed yet{delay}", container.name);
@@ -51,15 +52,11 @@ pub fn unready(workload: &Workload<'_>, pod: &Pod, container: &Container, status
         .or_else(|| failure.loopback(pod))
         .or_else(|| Some(output::known_cause(workload, pod, log)?.only_if(has_failed_for(RETRY_SECONDS))))
         .unwrap_or_else(|| {
-            Finding::stuck(
-                Reason::Probe,
-                Target::of(pod),
-                format!("is not ready: {}", Quoter::of(pod).quote_probe(message)),
-            )
-            .remedies(failure.corrections())
-            .remedies(replace_odd_pod(workload, pod))
-            .advise("correct the probe, or the endpoint that it checks")
-            .only_if(is_overdue || (is_misconfigured && has_failed_for(MISCONFIGURED_SECONDS)))
+            Finding::stuck(Reason::Probe, Target::of(pod), format!("is not ready: {}", failure.quote(pod)))
+                .remedies(failure.corrections())
+                .remedies(replace_odd_pod(workload, pod))
+                .advise("correct the probe, or the endpoint that it checks")
+                .only_if(is_overdue || (is_misconfigured && has_failed_for(MISCONFIGURED_SECONDS)))
         });
     finding.remedies(workload.rollback()).with_log(log)
 }
@@ -76,7 +73,7 @@ pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Op
         .into_iter()
         .find(|(kind, _)| has_killed(kind))?;
     let probe = probe.as_deref()?;
-    let message = last_failure(workload, pod, container, kind).unwrap_or("the probe fails");
+    let message = last_failure(workload, pod, container, kind).unwrap_or(UNREPORTED_FAILURE);
     let allowed =
         probe.initial_delay_seconds.saturating_add(probe.period_seconds.saturating_mul(probe.failure_threshold));
     let seconds = STARTUP_SECONDS.max(allowed.saturating_mul(2));
@@ -94,7 +91,7 @@ pub fn killed(workload: &Workload<'_>, pod: &Pod, container: &Container, log: Op
         Target::of(pod),
         format!(
             "has a container {name} that is restarted if its probe fails for about {allowed}s: {}",
-            Quoter::of(pod).quote_probe(message)
+            failure.quote(pod)
         ),
     )
     .remedies(failure.corrections())
@@ -145,13 +142,20 @@ impl Failure<'_> {
         let finding = Finding::stuck(
             Reason::Loopback,
             Target::of(pod),
-            format!("listens only on {address}: {}", Quoter::of(pod).quote_probe(self.message)),
+            format!("listens only on {address}: {}", self.quote(pod)),
         );
         Some(
             finding
                 .advise("make the app listen on 0.0.0.0")
                 .only_if(self.workload.has_waited(pod, MISCONFIGURED_SECONDS)),
         )
+    }
+
+    fn quote(&self, pod: &Pod) -> String {
+        match self.message {
+            UNREPORTED_READINESS | UNREPORTED_FAILURE => self.message.to_owned(),
+            message => self.workload.snapshot.quoter(pod).quote_event("Unhealthy", message),
+        }
     }
 
     fn logs(&self, phrase: &str) -> bool {

@@ -10,7 +10,7 @@ use squall_collections::Order;
 use super::wait::{self, MAX_FOLLOWED};
 use super::{extension, service, webhook};
 use crate::finding::Finding;
-use crate::masking::Quoter;
+use crate::log::Log;
 use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::snapshot::{Snapshot, as_event, as_pod, event_time};
@@ -22,6 +22,31 @@ const MAX_REFERENCES: usize = 1_000;
 
 /// Follows an error message to the webhook, API or blocked object that it names.
 pub fn in_text(snapshot: &Snapshot, namespace: &str, text: &str) -> Option<Finding> {
+    follow(snapshot, namespace, text, &str::to_owned)
+}
+
+/// Like [`in_text`], for a line in the log of `pod`.
+pub fn in_log(snapshot: &Snapshot, namespace: &str, pod: &Pod, log: &Log, line: &str) -> Option<Finding> {
+    in_output(snapshot, namespace, pod, line, |error| snapshot.quoter(pod).quote_line(log, error))
+}
+
+/// Like [`in_text`], for a text that a container of `pod` may have written. The finding repeats that text only through
+/// `quote`, and has no name that only the text has.
+fn in_output(
+    snapshot: &Snapshot,
+    namespace: &str,
+    pod: &Pod,
+    text: &str,
+    quote: impl Fn(&str) -> String,
+) -> Option<Finding> {
+    let finding = follow(snapshot, namespace, text, &quote)?;
+    let quoter = snapshot.quoter(pod);
+    let names = finding.chain.iter().flat_map(|link| [&link.target.name, &link.target.namespace]);
+    let private = BTreeSet::from_iter(names.filter(|it| text.contains(*it) && !quoter.may_show(it)).cloned());
+    Some(private.iter().fold(finding, |finding, name| finding.hiding(name)))
+}
+
+fn follow(snapshot: &Snapshot, namespace: &str, text: &str, quote: &dyn Fn(&str) -> String) -> Option<Finding> {
     let text = &text.replace("\\\"", "\"");
     if let Some(group) = between(text, "conversion webhook for ", "/") {
         return extension::failed_conversion(
@@ -32,7 +57,7 @@ pub fn in_text(snapshot: &Snapshot, namespace: &str, text: &str) -> Option<Findi
     if mentions(text, &["complete list of server apis", "stale groupversion"]) {
         return extension::unavailable_api(snapshot);
     }
-    webhook::in_error(snapshot, text)
+    webhook::in_error(snapshot, text, quote)
         .or_else(|| in_api_error(snapshot, text))
         .or_else(|| called_service(snapshot, text))
         .or_else(|| {
@@ -92,17 +117,21 @@ pub fn last_warning(snapshot: &Snapshot, object: &Object) -> Option<Finding> {
         (it.r#type == "Warning" || mentions(&it.reason, &["error", "fail", "blocked"]))
             && Some(event_time(it)) >= deleted
     })?;
-    let message = format!("has the warning {}: {}", event.reason, quote_warning(as_pod(object), event));
+    let quotation = quote_warning(snapshot, as_pod(object), event);
+    let message = format!("has the warning {}: {quotation}", event.reason);
     let finding = Finding::stuck(Reason::Condition, object, message).advise("remove the cause that the warning names");
-    Some(finding.because(in_text(snapshot, &meta.namespace, &event.message)).external())
+    let cause = match as_pod(object) {
+        Some(pod) => in_output(snapshot, &meta.namespace, pod, &event.message, |_| quotation.clone()),
+        None => in_text(snapshot, &meta.namespace, &event.message),
+    };
+    Some(finding.because(cause).external())
 }
 
 /// Quotes the message of an event about any object. `pod` is that object, if it is a pod and still exists.
-pub fn quote_warning(pod: Option<&Pod>, event: &Event) -> String {
-    match pod {
-        Some(pod) => Quoter::of(pod).quote_event(&event.reason, &event.message),
-        None if event.involved_object.kind == "Pod" => Quoter::default().quote_event(&event.reason, &event.message),
-        None => trimmed(&event.message).to_owned(),
+pub fn quote_warning(snapshot: &Snapshot, pod: Option<&Pod>, event: &Event) -> String {
+    match pod.is_some() || event.involved_object.kind == "Pod" {
+        true => snapshot.quoter(pod).quote_event(&event.reason, &event.message),
+        false => trimmed(&event.message).to_owned(),
     }
 }
 
@@ -117,7 +146,8 @@ pub fn deleted_child(snapshot: &Snapshot, owner: &Target, age_seconds: i64) -> O
     snapshot.at_most(MAX_FOLLOWED, "warnings about deleted objects", events.into_iter().rev()).find_map(|event| {
         let about = &event.involved_object;
         let target = Target::new(Kind::from_user_name(&about.kind)?, &owner.namespace, &about.name);
-        let message = format!("was deleted, but had the warning {}: {}", event.reason, quote_warning(None, event));
+        let message =
+            format!("was deleted, but had the warning {}: {}", event.reason, quote_warning(snapshot, None, event));
         (snapshot.find(&target) == Some(None)).then(|| Finding::stuck(Reason::Failed, target, message))
     })
 }

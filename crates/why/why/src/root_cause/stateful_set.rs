@@ -11,6 +11,7 @@ use super::change::{self, first_ordinal, partition, set_partition};
 use super::workload::{self, Workload, containers, count};
 use super::{controller, pod};
 use crate::finding::Finding;
+use crate::log::Log;
 use crate::reason::Reason;
 use crate::remedy::{Action, Remedy, Target};
 use crate::status::{ordinal, urgency};
@@ -186,8 +187,13 @@ fn name_conflict(workload: &Workload<'_>, set: &StatefulSet) -> Option<Finding> 
 /// Returns the remedy for a deadlock between members. One member cannot become ready without its peers, but the peers
 /// wait until that member is ready.
 fn peer_remedy(workload: &Workload<'_>, set: &StatefulSet, cause: &Finding) -> Option<Remedy> {
-    let log = cause.log.iter().flat_map(|log| &log.lines);
-    let output = log.chain(cause.chain.iter().map(|link| &link.message)).cloned().collect::<Vec<_>>().join("\n");
+    // The chain has only excerpts of what the pod wrote, so read its log and the output of its probes themselves.
+    let log = cause.log.iter().flat_map(Log::newest_first);
+    let pods = workload.pods().filter(|pod| cause.chain.iter().any(|link| link.target == Target::of(*pod)));
+    let probes = pods.filter(|_| matches!(cause.reason, Reason::Probe | Reason::ProbeKills));
+    let probes = probes.filter_map(|pod| workload.snapshot.last_event(&pod.metadata, &["Unhealthy"]));
+    let messages = probes.map(|event| &event.message).chain(cause.chain.iter().map(|link| &link.message));
+    let output = Vec::from_iter(log.chain(messages.map(String::as_str))).join("\n");
     let existing = count(workload.pods());
     let next_host = format!("{}-{existing}.", set.metadata.name);
     let names_next = output.contains(&next_host)

@@ -5,7 +5,6 @@ use squall_api::core::v1::{ContainerStatus, Pod};
 use super::workload::{Workload, container};
 use super::{connection, output};
 use crate::finding::Finding;
-use crate::masking::Quoter;
 use crate::reason::Reason;
 use crate::remedy::Target;
 use crate::status::{self, container_statuses};
@@ -19,7 +18,7 @@ pub fn failed_pod(workload: &Workload<'_>, pod: &Pod) -> Finding {
             "has failed: its container {name} exited with {} ({}) {}",
             end.exit_code,
             end.reason,
-            Quoter::of(pod).quote(&end.message)
+            workload.snapshot.quoter(pod).quote_end(end)
         ),
         None => format!("has failed: {} {}", pod.status.reason, trimmed(&pod.status.message)),
     };

@@ -32,7 +32,7 @@ pub fn diagnose(workload: &Workload<'_>, rejection: &str) -> Option<Finding> {
             format!("had rejected the pods, but its webhook {name} no longer does; the controller tries again");
         return Some(Finding::progressing(Reason::Webhook, webhook.configuration, message).external());
     }
-    let finding = in_error(workload.snapshot, rejection).unwrap_or_else(|| {
+    let finding = in_error(workload.snapshot, rejection, &str::to_owned).unwrap_or_else(|| {
         let namespace = Target::new(Kind::Namespace, "", &workload.meta().namespace);
         Finding::stuck(Reason::Webhook, namespace, format!("admits no pod: {rejection}"))
             .advise(format!("repair the server or the certificate of the webhook {name}"))
@@ -51,11 +51,12 @@ fn has_lasted(workload: &Workload<'_>) -> bool {
 }
 
 /// Diagnoses the webhook that is named in a "failed calling webhook" error.
-pub fn in_error(snapshot: &Snapshot, error: &str) -> Option<Finding> {
+/// The finding repeats the error through `quote`.
+pub fn in_error(snapshot: &Snapshot, error: &str, quote: &dyn Fn(&str) -> String) -> Option<Finding> {
     let name = between(error, "failed calling webhook \"", "\"")?;
     let error = between(error, &format!("{name}\": "), "\n").unwrap_or(error);
     let webhook = all(snapshot).find(|webhook| webhook.json["name"] == name)?;
-    let message = format!("admits no write while the webhook {name} fails: {error}");
+    let message = format!("admits no write while the webhook {name} fails: {}", quote(error));
     Some(webhook.failure(snapshot, &message).unwrap_or_else(|| {
         Finding::stuck(Reason::Webhook, webhook.configuration, &message)
             .advise(format!("repair the server or the certificate of the webhook {name}"))

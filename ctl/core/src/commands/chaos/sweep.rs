@@ -115,7 +115,7 @@ async fn report_cell(
     results.print_and_add(record);
     let runs = results.write()?;
     if args.ui {
-        ui::serve(ui::Source::Journal(&journal), &UiArgs { journal: None, revision, port: 0, share: None }).await?;
+        ui::serve(ui::Source::Journal(&journal), &UiArgs { revision, ..UiArgs::default() }).await?;
     }
     outputs::verdict(&runs)
 }

@@ -14,6 +14,7 @@ use squall_api::author::Author;
 use squall_api::difference::Difference;
 use squall_journal::{Change, Step};
 use squall_ui::summary::{Summary, writer};
+use squall_why::ContainerOutput;
 
 use self::secrets::Secrets;
 use crate::cli::HistoryArgs;
@@ -148,7 +149,7 @@ impl Kinds {
 }
 
 fn print(kind: Option<Kind>, change: &Change, secrets: &Secrets, is_json: bool) -> Result<(), Failure> {
-    let mut summary = Summary::of(kind, change)?;
+    let mut summary = Summary::of(kind, change, ContainerOutput::Recognized)?;
     summary.mask(&secrets.masker);
     let (collection, rest) = change.key.split_once('/').unwrap_or((&change.key, ""));
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));

@@ -24,7 +24,12 @@ pub enum Question {
 }
 
 pub fn clients<'a>(context: &'a Context, args: &WhyArgs, secret_names: Option<&'a Client>) -> Clients<'a> {
-    Clients { objects: &context.client, secret_names, reads_logs: !args.no_logs }
+    Clients {
+        objects: &context.client,
+        secret_names,
+        reads_logs: !args.no_logs,
+        container_output: args.container_output.selected(),
+    }
 }
 
 /// Diagnoses everything that has not reached its desired state.

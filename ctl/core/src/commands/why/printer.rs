@@ -125,7 +125,7 @@ impl<'a> Printer<'a> {
 
     pub async fn print(&mut self, diagnosis: &Diagnosis) {
         self.print_faults();
-        let mut report = Report::new(diagnosis, &self.context.name);
+        let mut report = Report::new(diagnosis, &self.context.name, &command_line(self.context));
         if !self.is_json {
             if std::mem::replace(&mut self.has_printed, true) {
                 line("");

@@ -9,7 +9,7 @@ use crate::root_cause::{endpoints, service};
 use crate::snapshot::{Response, ServedKind, Snapshot, as_pod, as_service};
 use crate::text::{items, string};
 use crate::walk::{Need, Requests};
-use crate::{Diagnosis, Log, Target, Unread, Url};
+use crate::{ContainerOutput, Diagnosis, Log, Target, Unread, Url};
 
 const START: &str = "2026-01-01T00:00:00Z";
 
@@ -17,6 +17,7 @@ pub struct Case {
     json: Value,
     /// The first object is the one to diagnose.
     pub objects: Vec<Object>,
+    pub output: ContainerOutput,
 }
 
 impl Case {
@@ -48,14 +49,15 @@ impl Case {
         if objects.iter().all(|object| object.kind() != Kind::EndpointSlice) {
             objects.extend(slices(&objects));
         }
-        Self { json: case.clone(), objects }
+        Self { json: case.clone(), objects, output: ContainerOutput::Recognized }
     }
 
-    /// Returns this case with pods that use a Secret. They write `value` into logs, termination messages and events.
-    pub fn leaking(&self, value: &str) -> Self {
+    /// Returns this case with pods that write `value` into logs, termination messages and events.
+    /// Each text ends with `last_line`, in which `%` stands for the value.
+    pub fn leaking(&self, value: &str, last_line: &str) -> Self {
         let with_value = |text: &Value| {
             let lines = string(text).lines().map(|line| format!("{line} {value}\n"));
-            Value::from(String::from_iter(lines) + &format!("error: cannot connect to {value}:5432\n"))
+            Value::from(String::from_iter(lines) + &last_line.replace('%', value))
         };
         let leak = |object: &Object| {
             let mut json = object.to_json();
@@ -64,11 +66,12 @@ impl Case {
                 json["message"] = with_value(&json["message"]);
             }
             if object.kind() == Kind::Pod {
-                let sidecar = json!({"name": "leak", "envFrom": [{"secretRef": {"name": "db", "optional": true}}],
-                    "readinessProbe": {"exec": {"command": ["true"]}}});
+                let sidecar = json!({"name": "leak", "readinessProbe": {"exec": {"command": ["true"]}}});
                 json["spec"]["initContainers"] = [items(&json["spec"]["initContainers"]), &[sidecar]].concat().into();
                 for state in ["state", "lastState"] {
-                    if let Some(end) = json.pointer_mut(&format!("/status/containerStatuses/0/{state}/terminated")) {
+                    if let Some(end) = json.pointer_mut(&format!("/status/containerStatuses/0/{state}/terminated"))
+                        && end["reason"] != "StartError"
+                    {
                         end["message"] = with_value(&end["message"]);
                     }
                 }
@@ -80,7 +83,7 @@ impl Case {
             Value::Object(logs) => logs.values_mut().for_each(|log| *log = with_value(log)),
             log => *log = with_value(log),
         }
-        Self { json, objects: self.objects.iter().map(leak).collect() }
+        Self { json, objects: self.objects.iter().map(leak).collect(), output: self.output }
     }
 
     pub fn name(&self) -> &str {
@@ -103,6 +106,7 @@ impl Case {
     pub fn analyze<T>(&self, analyze: impl Fn(&Snapshot) -> T) -> (T, Vec<Query>) {
         let now = squall_api::timing::shifted(START.parse().unwrap(), self.json["age"].as_i64().unwrap_or(700));
         let mut snapshot = Snapshot::of(&self.objects[0], now);
+        snapshot.container_output = self.output;
         let mut sent = Vec::new();
         loop {
             let result = analyze(&snapshot);
@@ -126,17 +130,18 @@ impl Case {
                 Response::Failed(Unread { what: kind.info().plural_group(), reason: "forbidden".to_owned() })
             }
             Query::Get(_) | Query::List { .. } => Response::objects(all.filter(|it| query.selects(it)).collect()),
-            Query::Log { pod, container, span, quoter } => {
+            Query::Log { pod, container, span } => {
                 let later = self.json.get("laterLog").filter(|_| matches!(span, LogSpan::LastSeconds(_)));
                 let log = later.unwrap_or(&self.json["log"]);
                 let lines = string(log.get(&pod.name).unwrap_or(log)).lines().map(str::to_owned).collect();
                 Response::Log(Log {
+                    namespace: pod.namespace.clone(),
                     pod: pod.name.clone(),
                     container: container.clone(),
                     is_previous: *span == LogSpan::Previous,
                     lines,
                     earlier: Vec::new(),
-                    quoter: quoter.clone(),
+                    is_verbatim: true,
                 })
             }
             Query::CustomKinds => {

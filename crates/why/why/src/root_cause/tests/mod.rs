@@ -12,7 +12,7 @@ use squall_api::patch::Patch;
 
 use crate::query::Query;
 use crate::snapshot::as_pod;
-use crate::{Action, Diagnosis, FinalState, Target};
+use crate::{Action, ContainerOutput, Diagnosis, FinalState, Target};
 use case::Case;
 
 #[test]
@@ -66,19 +66,50 @@ fn patches_keep_workloads_valid_and_add_no_toleration() {
     assert!(checked > 30, "only {checked} patches were checked");
 }
 
-/// Gives each pod of each case a Secret, and lets the pod write its value wherever a program can.
+/// Lets the pods of each case write a password wherever a program can, also where a diagnosis expects a name.
 #[test]
-fn no_diagnosis_quotes_what_a_pod_with_a_secret_wrote() {
-    const VALUE: &str = "k9zq";
-    let mut masked = 0;
-    for case in Case::all() {
-        let (diagnosis, _) = case.leaking(VALUE).diagnose();
-        let Diagnosis { explanation, chain, other_causes, remedies, advice, log, .. } = diagnosis;
-        let text = format!("{explanation:?} {chain:?} {other_causes:?} {remedies:?} {advice:?} {log:?}");
-        assert!(!text.contains(VALUE), "{}: {text}", case.name());
-        masked += usize::from(text.contains("***"));
+fn password_is_shown_only_on_request_and_the_diagnosis_is_the_same() {
+    let leaks = [
+        ("k9zq", "error: cannot connect to %:5432"),
+        ("k9zq", "error: secret \"%\" not found"),
+        ("k9zq", "User \"system:serviceaccount:shop:web\" cannot % resource \"%\" in the namespace \"%\""),
+        ("47110", "error: cannot connect to front:%"),
+        ("correct open table window", "fatal: cannot log in with %"),
+    ];
+    let all_text = |diagnosis: &Diagnosis| {
+        let Diagnosis { explanation, chain, other_causes, remedies, advice, log, unread, .. } = diagnosis;
+        format!("{explanation:?} {chain:?} {other_causes:?} {remedies:?} {advice:?} {log:?} {unread:?}")
+    };
+    let cause = |it: &Diagnosis| (it.reason, it.outlook, it.chain.len(), it.remedies.clone(), it.advice.len());
+    let mut cases = Case::all();
+    cases.retain(|case| {
+        let (_, queries) = case.diagnose();
+        queries.iter().any(|query| matches!(query, Query::Log { .. }))
+    });
+    for (password, line) in leaks {
+        let mut shown = 0;
+        for mut case in cases.iter().map(|case| case.leaking(password, line)) {
+            let (hidden, _) = case.diagnose();
+            assert!(!all_text(&hidden).contains(password), "{}: {}", case.name(), all_text(&hidden));
+            case.output = ContainerOutput::Verbatim;
+            let (verbatim, _) = case.diagnose();
+            assert_eq!(cause(&hidden), cause(&verbatim), "{}: {line}", case.name());
+            shown += usize::from(all_text(&verbatim).contains(password));
+        }
+        assert!(shown > 50, "only {shown} diagnoses quote {line}");
     }
-    assert!(masked > 50, "only {masked} diagnoses quote a pod");
+}
+
+#[test]
+fn logged_host_is_named_only_if_an_object_has_it() {
+    let crashing = json!({"restartCount": 5, "lastState": {"terminated": {"exitCode": 1}}});
+    for (variable, root) in [("DB_HOST", "service/orders"), ("DB_PASSWORD", "service/***")] {
+        let new = json!({"container": {"env": [{"name": variable, "value": "orders"}]}});
+        let case = Case::new(&json!({"new": new, "container": crashing, "log": "lookup orders: no such host"}));
+        let (diagnosis, _) = case.diagnose();
+        assert_eq!(diagnosis.chain[0].to_string(), format!("{root} does not exist in namespace shop"));
+        assert_eq!(diagnosis.log.unwrap().arguments().join(" "), "logs web-1 -c app -n shop --previous");
+    }
 }
 
 #[test]

@@ -303,3 +303,120 @@ errors:
   source: nginx/nginx/blob/HEAD/src/http/ngx_http_core_module.c
   failing: 'client intended to send too large body: 2000000 bytes'
   lookAlike: 'a client request body is buffered to a temporary file'
+
+# Errors that need no explanation. A quotation of a container's output keeps only the first entry of this file that it has,
+# so specific errors come first. Never add an ordinary word, because it may be a password.
+#
+# texts        the lowercase text of each error; `#` stands for a digit
+# source       where the wording comes from
+plainErrors:
+- source: kubernetes/kubernetes/tree/HEAD/pkg/probe
+  texts:
+  - "http probe failed with statuscode: ###"
+  - probe terminated redirects
+  - this server does not implement the grpc health protocol
+  - health rpc did not complete
+  - service unhealthy
+- source: golang/go/tree/HEAD/src, the packages net, crypto/x509, os, runtime and context
+  texts:
+  - no such host
+  - server misbehaving
+  - i/o timeout
+  - tls handshake timeout
+  - certificate signed by unknown authority
+  - certificate has expired or is not yet valid
+  - server gave http response to https client
+  - client sent an http request to an https server
+  - malformed http response
+  - executable file not found
+  - invalid memory address or nil pointer dereference
+  - index out of range
+  - context deadline exceeded
+  - unexpected eof
+  - out of memory
+- source: golang/go/blob/HEAD/src/syscall/zerrors_linux_amd64.go
+  texts:
+  - connection refused
+  - connection reset by peer
+  - connection timed out
+  - no route to host
+  - network is unreachable
+  - cannot assign requested address
+  - read-only file system
+  - permission denied
+  - operation not permitted
+  - no such file or directory
+  - not a directory
+  - is a directory
+  - exec format error
+  - no space left on device
+  - disk quota exceeded
+  - input/output error
+  - too many open files
+  - cannot allocate memory
+  - resource temporarily unavailable
+  - device or resource busy
+  - broken pipe
+  - segmentation fault
+  - illegal instruction
+- source: bminor/glibc/blob/HEAD/sysdeps/posix/gai_strerror-strs.h
+  texts: [name or service not known, temporary failure in name resolution, no address associated with hostname]
+- source: the output of bash, dash and the simulated shell
+  texts: [command not found, unbound variable, parameter not set, bad address]
+- source: the error codes and the output of Node.js
+  texts: [econnrefused, econnreset, etimedout, ehostunreach, eai_again, eaddrinuse, eacces, cannot find module]
+- source: zammad/zammad-helm/issues/52
+  texts: [remaining connection slots are reserved]
+- source: puckel/docker-airflow/issues/430
+  texts: [too many clients already]
+- source: cloudnative-pg/cloudnative-pg/issues/1566
+  texts: [the database system is not yet accepting connections]
+- source: helm/charts/issues/10427
+  texts: [rejecting connections]
+- source: embabel/embabel-agent/issues/621
+  texts: [could not resolve placeholder, error creating bean]
+- source: the class library of Java
+  texts:
+  - outofmemoryerror
+  - unknownhostexception
+  - classnotfoundexception
+  - noclassdeffounderror
+  - unsupportedclassversionerror
+  - nullpointerexception
+  - illegalargumentexception
+  - illegalstateexception
+- source: the built-in exceptions of Python
+  texts: [no module named, importerror, syntaxerror, keyerror, valueerror, typeerror, attributeerror, nameerror, memoryerror]
+- source: no single program; these are common ways to report an error
+  texts:
+  - 'http/#.#" ###'
+  - authentication failed
+  - access denied
+  - cannot log in
+  - login failed
+  - is forbidden
+  - could not resolve
+  - cannot resolve
+  - cannot connect
+  - can't connect
+  - could not connect
+  - failed to connect
+  - unable to connect
+  - attempting to acquire leader lease
+  - could not acquire
+  - already in use
+  - is locked
+  - no quorum
+  - no leader
+  - no endpoints
+  - is required
+  - must be set
+  - is not set
+  - does not exist
+  - already exists
+  - not found
+  - timed out
+  - waiting for
+  - "exited with ###"
+  - "exited with ##"
+  - "exited with #"
