@@ -17,9 +17,11 @@ const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To 
 "ctl cluster certificates . --apiservers 1" in an empty directory, and then:
 
   apiserver serve --name apiserver-0 --id 1 --listen 127.63.48.1:6443 --data-dir data-0 \
-    --founder 1=https://127.63.48.1:6443 --service-cidr 127.63.0.0/20 \
+    --founder 1=https://127.63.48.1:6443 --new-cluster --service-cidr 127.63.0.0/20 \
     --service-account-key pki/sa.key \
-    --ca pki/ca.crt --cert pki/apiserver-0.crt --key pki/apiserver-0.key"#;
+    --ca pki/ca.crt --cert pki/apiserver-0.crt --key pki/apiserver-0.key
+
+Leave out --new-cluster at every later start."#;
 
 /// Stores a cluster's objects, replicates them with Raft, and serves them over gRPC and REST.
 #[derive(Debug, Parser)]

@@ -82,10 +82,15 @@ pub fn serve(flags: ApiserverFlags, stopping: CancellationToken) -> Work {
 async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let listener = listen(flags.listen)?;
     squall_server::faults::init(&flags.faults)?;
-    let origin = if flags.join || !flags.founder.is_empty() { Origin::New } else { Origin::Existing };
     // envtest runs etcd with `--unsafe-no-fsync`, and some suites depend on writes being that fast.
     let disk = FaultyDisk { is_temporary: flags.suite_listen.is_some() };
-    let dir = DataDirectory::open(Arc::new(disk), &flags.data_dir, flags.id, origin)?;
+    let dir = DataDirectory::open(Arc::new(disk), &flags.data_dir, flags.id, origin(&flags))?;
+    if flags.new_cluster {
+        tracing::warn!(
+            "remove --new-cluster from this command now: if this apiserver loses its disk and starts with that flag, \
+             it founds a second cluster, whose writes are lost"
+        );
+    }
     let heartbeat = flags.heartbeat_ms.map_or(DEFAULT_HEARTBEAT, Duration::from_millis);
     let election = flags.election_ms.map_or(DEFAULT_ELECTION_TIMEOUT, Duration::from_millis);
     let member = raft::Config {
@@ -136,6 +141,19 @@ async fn serve_locally(flags: ApiserverFlags, stopping: CancellationToken) -> an
         tokens: flags.service_account_key.as_deref().map(read_key).transpose()?,
     };
     run(setup, incoming, stopping).await
+}
+
+/// Returns what the flags say about the data directory.
+fn origin(flags: &ApiserverFlags) -> Origin {
+    if flags.new_cluster {
+        Origin::NewCluster
+    } else if flags.join || flags.new_cluster_if_empty {
+        Origin::New
+    } else if flags.founder.is_empty() {
+        Origin::Existing
+    } else {
+        Origin::ExistingFounder
+    }
 }
 
 /// Opens an additional listener for an external test suite. The suite uses its own certificates, which come from a

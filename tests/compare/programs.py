@@ -53,7 +53,7 @@ class Programs:
         [port] = _free_ports(1)
         command = f"""apiserver serve --name apiserver-0 --id 1 --listen 127.0.0.1:{port} --data-dir squall --bare
             --founder 1=https://127.0.0.1:{port} --ca ca.crt --cert server.crt --key server.key --journal-mib 0
-            --service-cidr {SERVICE_RANGE} --service-account-key server.key"""
+            --service-cidr {SERVICE_RANGE} --service-account-key server.key --new-cluster"""
         return port, self.start(squall, command)
 
     def start_kubernetes(self, flags: str = LIKE_ENVTEST) -> tuple[int, subprocess.Popen[bytes]]:

@@ -5,7 +5,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
+use anyhow::{Context, bail, ensure};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -47,10 +47,37 @@ pub struct DataDirectory {
 /// Whether the data directory may be empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
-    /// The member is meant to start for the first time. Its peers still have to confirm that (see `standing`).
+    /// The member may be starting for the first time. Its peers still have to confirm that (see `standing`).
     New,
+    /// The user says that the member is a founder that has never been part of a group.
+    NewCluster,
     /// The member has run before, so an empty directory means that its data is lost.
     Existing,
+    /// The same for a founder, whose user may also have forgotten to say that the cluster is new.
+    ExistingFounder,
+}
+
+impl Origin {
+    /// Fails unless a member may start from the standing of its directory at `path`.
+    fn check(self, standing: Standing, path: &Path, member_id: u64) -> anyhow::Result<()> {
+        let path = path.display();
+        match (self, standing) {
+            (Self::Existing, Standing::Unconfirmed) => {
+                bail!("{path} holds no data, but member {member_id} has been part of its group: {LOST_DATA}")
+            }
+            (Self::ExistingFounder, Standing::Unconfirmed) => bail!(
+                "{path} holds no data. To found a new cluster, add --new-cluster for this start only. If member \
+                 {member_id} has run before, it has lost its data: {LOST_DATA}"
+            ),
+            (Self::NewCluster, Standing::Enrolled) => bail!(
+                "{path} already belongs to a cluster; start without --new-cluster, which would found a second \
+                 cluster if the directory were ever lost"
+            ),
+            (Self::New, _)
+            | (Self::NewCluster, Standing::Unconfirmed | Standing::Confirmed)
+            | (Self::Existing | Self::ExistingFounder, Standing::Confirmed | Standing::Enrolled) => Ok(()),
+        }
+    }
 }
 
 impl DataDirectory {
@@ -61,16 +88,10 @@ impl DataDirectory {
         let lock = disk.lock(path).with_context(|| format!("locking {}", path.display()))?;
         let lock = lock.with_context(|| format!("{} is in use by another process", path.display()))?;
         let metadata_path = path.join(METADATA_FILE);
-        let check_origin = || {
-            let path = path.display();
-            let is_new = origin == Origin::New;
-            ensure!(is_new, "{path} holds no data, but member {member_id} has been part of its group: {LOST_DATA}");
-            Ok(())
-        };
         let metadata = match read_all(disk.as_ref(), &metadata_path) {
             Ok(bytes) => parse_metadata(&metadata_path, &bytes, member_id)?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                check_origin()?;
+                origin.check(Standing::Unconfirmed, path, member_id)?;
                 for dir in [Self::log_path(path), Self::snapshots_path(path)] {
                     disk.create_dir(&dir).with_context(|| format!("creating {}", dir.display()))?;
                     let found = disk.files(&dir).with_context(|| format!("reading {}", dir.display()))?;
@@ -93,9 +114,7 @@ impl DataDirectory {
             }
             Err(error) => return Err(error).with_context(|| format!("reading {}", metadata_path.display())),
         };
-        if metadata.standing == Standing::Unconfirmed {
-            check_origin()?;
-        }
+        origin.check(metadata.standing, path, member_id)?;
         Ok(Self { disk, path: path.to_owned(), metadata: Mutex::new(metadata), _lock: lock })
     }
 
@@ -225,6 +244,30 @@ mod tests {
         open(dir.path(), 1, Origin::Existing).unwrap();
         let error = open_error(dir.path(), 2, Origin::Existing);
         assert!(error.ends_with("belongs to member 1, not to 2"), "{error}");
+    }
+
+    #[test]
+    fn founder_needs_new_cluster_until_it_is_confirmed_and_must_drop_it_once_it_is_enrolled() {
+        // The standing of the directory, and whether it opens with and without the flag.
+        for (standing, with_flag, without_flag) in [
+            (None, true, false),
+            (Some(Standing::Unconfirmed), true, false),
+            (Some(Standing::Confirmed), true, true),
+            (Some(Standing::Enrolled), false, true),
+        ] {
+            for (origin, opens) in [(Origin::NewCluster, with_flag), (Origin::ExistingFounder, without_flag)] {
+                let dir = tempfile::tempdir().unwrap();
+                if let Some(standing) = standing {
+                    open(dir.path(), 1, Origin::New).unwrap().raise_standing(standing).unwrap();
+                }
+                match open(dir.path(), 1, origin) {
+                    Ok(_) => assert!(opens, "{standing:?}, {origin:?}"),
+                    Err(error) => {
+                        assert!(!opens && error.to_string().contains("--new-cluster"), "{standing:?}: {error}")
+                    }
+                }
+            }
+        }
     }
 
     #[test]

@@ -99,7 +99,8 @@ impl Member {
         if !founders.is_empty() && !raft.is_initialized().await.context("checking whether raft is initialized")? {
             let delay = if founders.keys().next() == Some(&id) { Duration::ZERO } else { config.election.1 };
             let (raft, peers, enrollment) = (raft.clone(), peers.clone(), enrollment.clone());
-            // A founder without peers has nobody to ask. Members that joined it later would soon send it a message.
+            // A founder without peers has nobody to ask. If it was wrongly started as new, as with an outdated command or
+            // plan, the members that joined it later would soon send it a message.
             let listening = (founders.len() == 1 && known.is_empty()).then(|| config.election.1.saturating_mul(2));
             task::spawn(async move {
                 if let Some(duration) = listening {

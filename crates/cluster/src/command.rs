@@ -92,6 +92,8 @@ fn apiserver(dir: &ClusterDir, member: MemberName) -> anyhow::Result<ApiserverFl
         handover: is_shared.then(|| HANDOVER.into()),
         data_dir: data(member).into(),
         founder: if is_founding { dir.founders() } else { Vec::new() },
+        new_cluster: false,
+        new_cluster_if_empty: is_founding,
         // With a list of peers, a lone founder does not wait to hear from any others.
         peer: if is_founding { dir.founders().into_iter().map(|founder| founder.url).collect() } else { Vec::new() },
         // Join the Raft group only on the first start. An API server that has lost its data must not rejoin under the

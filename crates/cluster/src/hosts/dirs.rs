@@ -53,8 +53,8 @@ pub struct MemberSpec {
 }
 
 impl MemberSpec {
-    /// Returns the command-line arguments. On a restart, `--founder` and `--join` are removed, so that an API server
-    /// that has lost its data fails instead of starting empty.
+    /// Returns the command-line arguments. A founder may start empty only until it has been part of its group. On a
+    /// restart, `--founder` and `--join` are removed, so that an API server that has lost its data fails.
     pub fn arguments(&self, is_restart: bool) -> Vec<&str> {
         let mut args = self.arguments.iter().map(String::as_str);
         let mut filtered = Vec::new();
@@ -64,6 +64,9 @@ impl MemberSpec {
                 "--join" if is_restart => {}
                 _ => filtered.push(word),
             }
+        }
+        if filtered.contains(&"--founder") {
+            filtered.push("--new-cluster-if-empty");
         }
         filtered
     }
@@ -214,7 +217,9 @@ fn apiserver(layout: &Layout, host: &Host, index: usize) -> anyhow::Result<Apise
         handover: None,
         data_dir: data(member).into(),
         founder: if host.founds { founders.filter_map(founder).collect() } else { Vec::new() },
-        // `Joined` adds the peers when it starts the member.
+        // `Joined` adds the permission to start empty and the peers when it starts the member.
+        new_cluster: false,
+        new_cluster_if_empty: false,
         peer: Vec::new(),
         join: !host.founds,
         link_port: None,
@@ -322,7 +327,7 @@ mod tests {
         let args = ["serve", "--founder", "1=https://10.0.0.1:6443", "--id", "1", "--join"].map(str::to_owned);
         let name = MemberName { role: Role::Apiserver, index: 0 };
         let member_spec = MemberSpec { name, program: "apiserver".to_owned(), arguments: args.to_vec() };
-        assert_eq!(member_spec.arguments(false), args);
+        assert_eq!(member_spec.arguments(false), [&args[..], &["--new-cluster-if-empty".to_owned()]].concat());
         assert_eq!(member_spec.arguments(true), ["serve", "--id", "1"]);
     }
 }

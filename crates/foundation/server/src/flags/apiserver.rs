@@ -13,6 +13,7 @@ use crate::flags::tls::TlsFlags;
 
 /// The flags of `apiserver serve`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
+#[expect(clippy::struct_excessive_bools, reason = "each is a switch on the command line")]
 pub struct ApiserverFlags {
     /// Name of this member of the cluster, such as apiserver-0
     #[arg(long = crate::flags::NAME)]
@@ -42,12 +43,24 @@ pub struct ApiserverFlags {
 
     /// Initial member of a new Raft group, like 1=https://127.0.0.1:6443; repeat for each member
     ///
-    /// Used only if the data directory is empty. The group starts once all founders run. A founder that has lost its
-    /// data exits as soon as it reaches a member that has not.
+    /// Used only until the group has started, which it does once all founders run.
     #[arg(long, value_name = "ID=URL")]
     pub founder: Vec<Founder>,
 
-    /// Further member that must confirm that an empty founder is new; repeat for each member that joins later
+    /// Found a new cluster; give this to each founder for its first start only
+    ///
+    /// Without this flag, a founder with an empty data directory exits, because it may have lost its disk. With this
+    /// flag, a founder that has run before exits, so that the flag does not stay in its usual command.
+    #[arg(long, requires = "founder")]
+    pub new_cluster: bool,
+
+    /// Like --new-cluster, but also accept a founder that has run before
+    ///
+    /// This is for a supervisor that records by itself when the group has started, and omits the flag from then on.
+    #[arg(long, hide = true, requires = "founder", conflicts_with = "new_cluster")]
+    pub new_cluster_if_empty: bool,
+
+    /// Further member that must confirm that an empty founder is new; repeat for each member
     #[arg(long, value_name = "URL")]
     pub peer: Vec<String>,
 
@@ -125,6 +138,8 @@ impl ApiserverFlags {
             handover,
             data_dir,
             founder,
+            new_cluster,
+            new_cluster_if_empty,
             peer,
             join,
             link_port,
@@ -149,6 +164,8 @@ impl ApiserverFlags {
             .option("handover", handover.as_ref())
             .flag("data-dir", data_dir)
             .repeated("founder", founder::flag_values(founder))
+            .switch("new-cluster", *new_cluster)
+            .switch("new-cluster-if-empty", *new_cluster_if_empty)
             .repeated("peer", peer)
             .switch("join", *join)
             .option("link-port", link_port.map(|port| port.to_string()))
@@ -183,6 +200,8 @@ mod tests {
             handover: None,
             data_dir: "data/apiserver-0".into(),
             founder: Vec::new(),
+            new_cluster: false,
+            new_cluster_if_empty: false,
             peer: Vec::new(),
             join: true,
             link_port: None,
@@ -202,6 +221,7 @@ mod tests {
         let founders = ["1=https://127.0.0.1:6443", "2=https://127.0.0.2:6443"];
         let full = ApiserverFlags {
             founder: founders.map(|founder| founder.parse().unwrap()).to_vec(),
+            new_cluster: true,
             peer: vec!["https://127.0.0.3:6443".to_owned()],
             join: false,
             shared_listen: Some("127.64.48.254:6443".parse().unwrap()),
@@ -219,7 +239,8 @@ mod tests {
             bare: true,
             ..minimal.clone()
         };
-        for flags in [minimal, full] {
+        let supervised = ApiserverFlags { new_cluster: false, new_cluster_if_empty: true, ..full.clone() };
+        for flags in [minimal, supervised, full] {
             assert_eq!(parse_args::<ApiserverFlags>(flags.to_args()), flags);
         }
     }
