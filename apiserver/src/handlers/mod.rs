@@ -48,7 +48,7 @@ pub struct Handlers {
     caller: Caller,
     /// The user agent of the request, or `None` for the server's internal requests.
     user_agent: Option<HeaderValue>,
-    /// How long ago the client first sent the request, if it says that this is a retry.
+    /// How long ago the client first sent the request, if it says so. It is zero for a first attempt.
     request_age: Option<Duration>,
     /// Whether the client says that an earlier attempt has ended with an error.
     is_after_error: bool,
@@ -67,7 +67,7 @@ impl Handlers {
         let user_agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
         let request_age =
             headers.get(REQUEST_AGE).and_then(|age| age.to_str().ok()?.parse().ok()).map(Duration::from_millis);
-        let is_after_error = request_age.is_some() && headers.contains_key(AFTER_ERROR);
+        let is_after_error = request_age.is_some_and(|age| !age.is_zero()) && headers.contains_key(AFTER_ERROR);
         Ok(Self { registry: self.registry.clone(), caller, user_agent: Some(user_agent), request_age, is_after_error })
     }
 

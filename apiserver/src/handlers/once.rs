@@ -1,5 +1,7 @@
 //! Runs a write so that a client which repeats it gets one true answer. The registry's module `dedup` has the mechanism.
 
+use std::time::Duration;
+
 use squall_api::Error;
 use squall_api::error::Reason;
 use squall_server::recovery;
@@ -7,7 +9,7 @@ use squall_server::recovery;
 use super::Handlers;
 use super::slow_path::ResourcePair;
 use crate::conversion::storage_resource;
-use crate::registry::{Progress, Reply, reply_lost_error};
+use crate::registry::{MISSING_AGE, Progress, Reply, reply_lost_error};
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
@@ -23,10 +25,13 @@ impl Handlers {
         // Admission reads the local state, which after a restart may lack webhooks and policies of any age.
         self.registry.catch_up().await?;
         let Some(id) = repeatable_id(options) else { return run().await };
-        if let Some(age) = self.request_age {
-            Box::pin(self.registry.check_remembered(id, age)).await?;
+        if self.request_age != Some(Duration::ZERO) {
+            Box::pin(self.registry.check_remembered(id, self.request_age)).await?;
         }
-        let result = run().await;
+        let mut result = run().await;
+        if let (Ok(reply), None) = (&mut result, self.request_age) {
+            reply.warnings.push(format!("this write would be refused in an older cluster: {MISSING_AGE}"));
+        }
         if !has_written_nothing(&result) || Box::pin(self.registry.close(id)).await? == Progress::Closed {
             return result;
         }

@@ -24,6 +24,10 @@ use crate::keys;
 use crate::request::{ResourceRef, WriteOptions};
 use crate::store::{Change, Outcome, RequestId, Revision};
 
+/// What a client must do whose write has an ID but no age.
+pub const MISSING_AGE: &str = "a write with a request ID needs the metadata squall-request-age-ms, which is 0 for the \
+                               first attempt, and the milliseconds since then for a repetition";
+
 /// How far a request has come, as far as this member knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
@@ -66,12 +70,16 @@ impl Registry {
         }
     }
 
-    /// Fails if the store may have forgotten a request that was first sent `age` ago.
-    pub async fn check_remembered(&self, id: RequestId, age: Duration) -> Result<(), Error> {
+    /// Fails if the store may have forgotten a request that was first sent `age` ago, or else at any time.
+    pub async fn check_remembered(&self, id: RequestId, age: Option<Duration>) -> Result<(), Error> {
         self.state(Freshness::MostRecent).await?;
         let view = self.member().view();
         let forgotten = view.requests().forgotten();
         let (Some(forgotten), Progress::Open(_)) = (forgotten, self.progress(id)) else { return Ok(()) };
+        let Some(age) = age else {
+            let problem = "this attempt was not executed, because it may repeat a write that the store has forgotten";
+            return Err(Error::new(Reason::Expired, format!("{problem}; {MISSING_AGE}"), None));
+        };
         let author = view.first_change_since(forgotten).and_then(|change| Author::decode(change.author).ok());
         let remembered_ms = author.map_or(0, |author| self.now().as_millisecond().saturating_sub(author.time_ms));
         if age < Duration::from_millis(remembered_ms.try_into().unwrap_or(0)) {

@@ -66,7 +66,7 @@ use crate::request::{ResourceRef, ServedKind};
 use crate::tokens::Tokens;
 
 pub use api_services::{CUSTOM_GROUP_PRIORITY, CUSTOM_VERSION_PRIORITY, api_service, api_services, built_in_priority};
-pub use dedup::{Progress, reply_lost_error};
+pub use dedup::{MISSING_AGE, Progress, reply_lost_error};
 pub use definitions::definition_key;
 pub use freshness::{Freshness, VersionOptions, WatchStart};
 pub use page::Continuation;

@@ -7,6 +7,7 @@ mod accounts;
 mod aggregation;
 mod contention;
 mod enrollment;
+mod late_repeats;
 mod pod_server;
 mod proxy;
 mod server;

@@ -125,7 +125,8 @@ impl Client {
             let mut attempt_request = self.new_request(request.clone())?;
             attempt_request.set_timeout(timeout);
             if attempts.may_have_arrived() {
-                let age = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
+                // Only a first attempt has the age 0.
+                let age = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX).max(1);
                 attempt_request.metadata_mut().insert(REQUEST_AGE, age.into());
             }
             if self.follows_recovery && attempts.first_error().is_some() {

@@ -16,7 +16,6 @@ use squall_server::identity::Caller;
 use squall_server::tls;
 use tonic::Request;
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
-use uuid::Uuid;
 
 use crate::bearer::{AuthChannel, Bearer};
 use crate::endpoints::{Connect, Endpoints, Origin, Route, connector};
@@ -80,6 +79,8 @@ pub struct Client {
     pub(crate) impersonation: Option<Arc<proto::Impersonation>>,
     /// Whether the status of an apiserver includes the checksums of its recent states.
     pub(crate) wants_checksums: bool,
+    /// Whether a request ID that the caller has chosen is too recent for the store to have forgotten it.
+    pub(crate) has_recent_request_ids: bool,
 }
 
 impl Client {
@@ -136,6 +137,7 @@ impl Client {
             revision: None,
             impersonation: None,
             wants_checksums: true,
+            has_recent_request_ids: false,
         }
     }
 
@@ -177,6 +179,14 @@ impl Client {
     #[must_use]
     pub fn persistent(&self) -> Self {
         self.with_deadline(PERSISTENT_DEADLINE)
+    }
+
+    /// Returns a client for a caller that chooses request IDs itself, and repeats a write only at once. This function is
+    /// not part of the stable API.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_recent_request_ids(&self) -> Self {
+        Self { has_recent_request_ids: true, ..self.clone() }
     }
 
     /// Returns a client whose calls fail once every apiserver has refused or reset the connection, or has no quorum. A call
@@ -291,10 +301,6 @@ impl Client {
 
     pub(crate) fn options(&self, options: proto::WriteOptions) -> proto::WriteOptions {
         proto::WriteOptions {
-            request_id: match options.request_id.is_empty() {
-                true => Uuid::new_v4().into_bytes().to_vec().into(),
-                false => options.request_id,
-            },
             fence: self.fence.clone().or(options.fence),
             shown: self.based_on.or(options.shown),
             field_manager: match options.field_manager.is_empty() {

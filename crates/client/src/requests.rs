@@ -10,8 +10,9 @@ use squall_api::{Object, patch};
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::manifest::Encoding;
 use squall_proto::squall::api::v1::operation::Write;
-use squall_server::grpc::REQUEST_AGE;
+use squall_server::grpc::{FIRST_ATTEMPT, REQUEST_AGE};
 use squall_server::traces::{Hop, Span};
+use tonic::metadata::MetadataValue;
 use tonic::{Request, Response, Status, Streaming};
 use uuid::Uuid;
 
@@ -343,9 +344,22 @@ impl Client {
         vec![("dryRun", dry_run.to_owned()), ("fieldManager", manager.cloned().unwrap_or_default())]
     }
 
-    async fn write(&self, write: Write) -> Result<Reply, Error> {
-        let _span = request_id(&write).and_then(|id| Span::start(Hop::Client, id));
-        let reply = self.call_at(write, |index, stub, request| self.send(index, stub, request)).await?;
+    async fn write(&self, mut write: Write) -> Result<Reply, Error> {
+        let id = &mut options_of(&mut write).request_id;
+        // The caller may have used an ID of its own at any earlier time.
+        let is_age_known = id.is_empty() || self.has_recent_request_ids;
+        if id.is_empty() {
+            *id = Uuid::new_v4().into_bytes().to_vec().into();
+        }
+        let _span = id.as_ref().try_into().ok().and_then(|id| Span::start(Hop::Client, id));
+        let send = |index, stub: Stub, mut request: Request<Write>| async move {
+            if is_age_known {
+                return self.send(index, stub, request).await;
+            }
+            request.metadata_mut().remove(REQUEST_AGE);
+            stub.write(request).await
+        };
+        let reply = self.call_at(write, send).await?;
         let object =
             reply.object.ok_or_else(|| Error::Api(squall_api::Error::internal("the reply contains no object")))?;
         Ok(Reply { object, warnings: reply.warnings, deleted: reply.deleted })
@@ -355,11 +369,15 @@ impl Client {
         &self,
         index: usize,
         stub: Stub,
-        request: Request<Write>,
+        mut request: Request<Write>,
     ) -> Result<Response<proto::ObjectReply>, Status> {
+        let is_retry = request.metadata().contains_key(REQUEST_AGE);
         // A direct call has no overhead that a batch would save, and a retry needs a header of its own.
-        let is_batched = !stub.is_direct() && !request.metadata().contains_key(REQUEST_AGE);
+        let is_batched = !stub.is_direct() && !is_retry;
         let Some(batcher) = self.batcher.as_ref().filter(|_| is_batched) else {
+            if !is_retry {
+                request.metadata_mut().insert(REQUEST_AGE, MetadataValue::from_static(FIRST_ATTEMPT));
+            }
             return stub.write(request).await;
         };
         let impersonation = self.impersonation.as_deref().cloned();
@@ -367,14 +385,14 @@ impl Client {
     }
 }
 
-fn request_id(write: &Write) -> Option<squall_server::traces::Request> {
+fn options_of(write: &mut Write) -> &mut proto::WriteOptions {
     let options = match write {
-        Write::Create(request) => &request.options,
-        Write::Update(request) => &request.options,
-        Write::Patch(request) => &request.options,
-        Write::Delete(request) => &request.options,
+        Write::Create(request) => &mut request.options,
+        Write::Update(request) => &mut request.options,
+        Write::Patch(request) => &mut request.options,
+        Write::Delete(request) => &mut request.options,
     };
-    options.as_ref()?.request_id.as_ref().try_into().ok()
+    options.get_or_insert_default()
 }
 
 fn decode_scale(any: &Any) -> Result<Scale, Error> {

@@ -12,7 +12,9 @@ use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::objects_client::ObjectsClient;
 use squall_proto::squall::api::v1::write_reply::Outcome;
 use squall_server::batch::{Batcher, Bounds, Pending};
+use squall_server::grpc::{FIRST_ATTEMPT, REQUEST_AGE};
 use tokio::sync::oneshot;
+use tonic::metadata::MetadataValue;
 use tonic::{Code, Request, Response, Status};
 
 use crate::bearer::AuthChannel;
@@ -65,6 +67,8 @@ async fn receive(
 ) -> Result<(), Status> {
     let mut request = Request::new(proto::WriteRequest { operations });
     request.set_timeout(BATCH_TIMEOUT);
+    // A retry is never batched.
+    request.metadata_mut().insert(REQUEST_AGE, MetadataValue::from_static(FIRST_ATTEMPT));
     let mut replies = client.write(request).await?.into_inner();
     while let Some(proto::WriteReply { place: index, outcome }) = replies.message().await? {
         let response = usize::try_from(index).ok().and_then(|index| responses.0.get_mut(index)?.take());

@@ -30,9 +30,11 @@ use crate::transport::{self, Duplex, Io};
 /// to resume. Such a client reopens the watch when it has to know how far its collection is complete.
 pub const RARE_BOOKMARKS: &str = "squall-rare-bookmarks";
 
-/// The request header of a retry, with the milliseconds since the first attempt. It lets an apiserver tell a write that it
-/// has never seen from one that it may have forgotten.
+/// The request header with the milliseconds since the first attempt. It lets an apiserver tell a write that it has never
+/// seen from one that it may have forgotten.
 pub const REQUEST_AGE: &str = "squall-request-age-ms";
+/// The value of [`REQUEST_AGE`] in the first attempt of a write.
+pub const FIRST_ATTEMPT: &str = "0";
 /// The request header with which Squall's own programs mark a retry after an error. A client of Kubernetes would have
 /// reported that error instead.
 pub const AFTER_ERROR: &str = "squall-after-error";

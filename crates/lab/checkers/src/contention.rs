@@ -29,7 +29,7 @@ const MAX_AGE_OF_REPEAT: Duration = Duration::from_millis(200);
 
 /// Runs the clients until `cancel` is cancelled, and then judges their replies.
 pub async fn run(client: &Client, ledger: &RefCell<Ledger>, cancel: &CancellationToken) {
-    let client = client.persistent();
+    let client = client.persistent().with_recent_request_ids();
     let histories = NAMES.map(|_| RefCell::new(Vec::new()));
     let contenders = (0..CLIENTS).map(|_| cancel.run_until_cancelled(contend(&client, &histories, ledger)));
     join_all(contenders).await;
