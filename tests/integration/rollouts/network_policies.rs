@@ -100,3 +100,27 @@ async fn separate_kubelets_enforce_policies() {
 async fn multi_node_kubelet_enforces_policies() {
     check_enforcement(16).await;
 }
+
+#[tokio::test]
+async fn cluster_request_is_a_client_outside_the_cluster() {
+    let (_dir, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1 --controller-managers 1 --nodes 2").await.unwrap();
+    apply(&ctl, PODS).await;
+    wait_for_connection(&ctl, ") open").await;
+    let request = async || ctl.run("cluster request server --count 2").await.unwrap();
+    wait_for("a response", || async { holds(request().await.code == 0, "the requests fail".to_owned()) })
+        .await
+        .unwrap();
+    for (ingress, is_blocked) in [
+        ("[]", true),
+        ("[{from: [{podSelector: {}}]}]", true),
+        ("[{ports: [{port: http}]}]", false),
+        ("[{from: [{ipBlock: {cidr: 0.0.0.0/0}}]}]", false),
+    ] {
+        let head = "apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: only}";
+        apply(&ctl, &format!("{{{head}, spec: {{podSelector: {{}}, ingress: {ingress}}}}}")).await;
+        let output = request().await;
+        let is_attributed = output.stdout.contains("the NetworkPolicy only");
+        assert_eq!((output.code != 0, is_attributed), (is_blocked, is_blocked), "{ingress}: {output:?}");
+    }
+}

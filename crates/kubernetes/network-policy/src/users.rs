@@ -35,6 +35,12 @@ struct Client {
 }
 
 impl User {
+    /// Returns a client at an address outside the cluster.
+    #[must_use]
+    pub fn outside() -> Self {
+        Self(vec![Client { peer: Peer::Address(OUTSIDE), workload: None }])
+    }
+
     /// Returns the users of a TCP port. There are none if only the nodes may connect.
     #[must_use]
     pub fn all_of(server: &Member, port: u16, policies: &[Policy], pods: &[Member]) -> Vec<Self> {

@@ -168,7 +168,8 @@ impl Update {
         let rate = if self.timed_for == ClientKind::Program { TRUE_TIME_RATE } else { RATE };
         let within = self.timed_for.scaled(FIRST_RESPONSE);
         self.setup.arms.extend(services.iter().map(|service| {
-            let load = Load { rate: Some(rate), ..Load::new(&service.name, 1) };
+            // A port that nobody could reach before the update is no outage of the update.
+            let load = Load { rate: Some(rate), from_node_if_isolated: true, ..Load::new(&service.name, 1) };
             Arm {
                 name: format!("service/{service}"),
                 namespace: Some(service.namespace.clone()),

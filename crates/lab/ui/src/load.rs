@@ -11,6 +11,8 @@ use std::time::Duration;
 use jiff::Timestamp;
 use parking_lot::Mutex;
 use squall_checkers::Destination;
+use squall_client::Client;
+use squall_lab::runner::OutsideClient;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
@@ -26,6 +28,8 @@ pub const RECENT_PERIODS: usize = 6;
 const GRACE_PERIODS: usize = 2;
 /// The maximum number of distinct pods and failure reasons tracked per period.
 const MAX_TRACKED: usize = 48;
+/// How long the first request waits for the NetworkPolicies. The requests must also start while no apiserver responds.
+const POLICY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The requests sent in one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -198,14 +202,14 @@ pub struct LoadGenerator {
 }
 
 impl LoadGenerator {
-    /// Starts sending requests to a Service.
-    pub fn start(service: String, address: SocketAddr) -> Self {
+    /// Starts sending requests to a Service, as a client outside the cluster.
+    pub fn start(client: &Client, service: String, address: SocketAddr) -> Self {
         let address = Arc::new(Mutex::new(Some(address)));
         let records = Arc::default();
         let known = address.clone();
-        let host = service.rsplit('/').next().unwrap_or_default();
+        let (namespace, host) = service.split_once('/').unwrap_or_default();
         let mut sending = JoinSet::new();
-        sending.spawn(send(known, host.to_owned(), Arc::clone(&records)));
+        sending.spawn(send(OutsideClient::start(client, namespace), known, host.to_owned(), Arc::clone(&records)));
         Self { service, address, records, _sending: sending }
     }
 
@@ -217,7 +221,13 @@ impl LoadGenerator {
 }
 
 /// Sends requests forever. The request timeout bounds the number in flight.
-async fn send(address: Arc<Mutex<Option<SocketAddr>>>, host: String, records: Arc<Mutex<Vec<RequestRecord>>>) {
+async fn send(
+    outside: Arc<OutsideClient>,
+    address: Arc<Mutex<Option<SocketAddr>>>,
+    host: String,
+    records: Arc<Mutex<Vec<RequestRecord>>>,
+) {
+    drop(tokio::time::timeout(POLICY_TIMEOUT, outside.synced()).await);
     let mut tick = interval(Duration::from_secs(1) / RATE);
     let mut requests = JoinSet::new();
     tick.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -227,7 +237,8 @@ async fn send(address: Arc<Mutex<Option<SocketAddr>>>, host: String, records: Ar
         let sent = Timestamp::now().as_millisecond();
         let to = address
             .lock()
-            .map_or_else(|| Destination::new(|| None, &host, "/"), |at| Destination::service(at, &host, "/"));
+            .map_or_else(|| Destination::new(|| None, &host, "/"), |at| Destination::service(at, &host, "/"))
+            .with_pods(outside.clone());
         let records = records.clone();
         records.lock().push((sent, None));
         requests.spawn(async move {

@@ -25,8 +25,12 @@ async fn simulate(is_headless: bool, before: &[Value], after: &[Value]) -> Value
 
 fn allow(app: &str) -> Value {
     let ingress = json!([{"from": [{"podSelector": {"matchLabels": {"app": app}}}]}]);
+    policy(&json!({"podSelector": {"matchLabels": {"app": "web"}}, "ingress": ingress}))
+}
+
+fn policy(spec: &Value) -> Value {
     json!({"apply": {"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": {"name": "only"},
-        "spec": {"podSelector": {"matchLabels": {"app": "web"}}, "ingress": ingress}}})
+        "spec": spec}})
 }
 
 #[tokio::test]
@@ -41,6 +45,27 @@ async fn update_that_locks_the_users_out_loses_requests() {
             let record = simulate(is_headless, &before, &[allow(after)]).await;
             let reasons = reasons(&record);
             assert_eq!(outcome(&record), expected, "{is_headless}, {before:?}, {after}: {reasons}");
+            assert_eq!(reasons.contains("the NetworkPolicy only"), expected == "degraded", "{reasons}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn policy_that_allows_nobody_loses_requests_from_the_start() {
+    let _serial = SERIAL.lock().await;
+    let no_egress =
+        json!({"podSelector": {}, "policyTypes": ["Ingress", "Egress"], "ingress": [{"from": [{"podSelector": {}}]}]});
+    for (spec, expected) in [
+        (json!({"podSelector": {}, "policyTypes": ["Ingress"]}), "degraded"),
+        (json!({"podSelector": {}, "ingress": [{"ports": [{"port": 81}]}]}), "degraded"),
+        (no_egress, "degraded"),
+        (json!({"podSelector": {}, "ingress": [{"ports": [{"port": 80}]}]}), "pass"),
+        (json!({"podSelector": {"matchLabels": {"app": "other"}}}), "pass"),
+    ] {
+        for is_headless in [false, true] {
+            let record = simulate(is_headless, &[policy(&spec)], &[]).await;
+            let reasons = reasons(&record);
+            assert_eq!(outcome(&record), expected, "{is_headless}, {spec}: {reasons}");
             assert_eq!(reasons.contains("the NetworkPolicy only"), expected == "degraded", "{reasons}");
         }
     }

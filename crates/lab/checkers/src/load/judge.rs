@@ -107,7 +107,8 @@ fn failure(plan: &Plan, attempt: &Attempt) -> Option<(FailureMode, String)> {
         End::TimedOut => spec.stream && spec.hold.is_none() && response.status.is_some(),
         End::Complete => plan.reads_first_data_only && response.has_data(),
         End::Blocked(policy) => {
-            let message = format!("no connection within {:?}", spec.time_limit());
+            let message =
+                format!("no connection within {:?}: blocked by the NetworkPolicy {policy}", spec.time_limit());
             return Some((FailureMode::Blocked { policy: policy.clone() }, message));
         }
         End::Broken(error) => return Some((broken_mode(plan, attempt), error.clone())),

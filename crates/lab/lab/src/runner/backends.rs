@@ -1,31 +1,33 @@
-//! The pods behind the Service of a load: their versions, and whether NetworkPolicies still let its users in.
+//! The pods behind the Service of a load: their versions, and whether NetworkPolicies let its users in.
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use squall_api::Kind;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_terminal;
 use squall_checkers::StateReader;
 use squall_checkers::load::Pods;
-use squall_client::{Cache, Client, Selection};
+use squall_client::{Cache, Client};
 use squall_network_policy::{Member, PodView, Policy, User, WatchedPolicy};
 use squall_platform::task::JoinSet;
 use squall_referee::history::World;
 
+use super::outside_client::watch_policies;
 use super::view::version_of;
-
-const RETRY_DELAY: Duration = Duration::from_millis(500);
+use crate::scenario::Load;
 
 /// What the clients of a load know about the cluster.
 pub struct Backends {
     reader: StateReader,
     policies: Cache<WatchedPolicy>,
-    /// The clients that the requests come from, in turn by chance. They are chosen at the first connection.
-    users: OnceLock<Vec<User>>,
+    /// The clients that the requests come from, in turn by chance. They are chosen at the first connection that has any.
+    /// An empty list stands for the pod's node, which no policy blocks.
+    users: Mutex<Option<Vec<User>>>,
+    /// Whether the node takes the place of the users if there are none at the first connection.
+    may_use_node: bool,
     /// The latest pod at each address. A node may serve a pod that the apiservers have removed.
     known: Mutex<BTreeMap<IpAddr, Known>>,
     _watch: JoinSet<()>,
@@ -38,21 +40,20 @@ struct Known {
 
 impl Backends {
     /// Starts to watch the policies, and waits up to `limit` for their list.
-    pub async fn start(client: &Client, reader: StateReader, limit: Duration) -> Arc<Self> {
-        let (policies, mut watch) = (Cache::new(), JoinSet::new());
-        if let Some(kind) = Kind::find("networking.k8s.io", "networkpolicies") {
-            let (client, filled) = (client.clone(), policies.clone());
-            watch.spawn(async move {
-                loop {
-                    // Only a fault makes an apiserver reject this watch.
-                    drop(filled.follow(client.clone(), Selection::all(kind), drop).await);
-                    tokio::time::sleep(RETRY_DELAY).await;
-                }
-            });
-            // The requests must also start during a fault that keeps the apiservers from responding.
-            drop(tokio::time::timeout(limit, policies.wait_for(1)).await);
-        }
-        Arc::new(Self { reader, policies, users: OnceLock::new(), known: Mutex::default(), _watch: watch })
+    pub async fn start(client: &Client, reader: StateReader, load: &Load, limit: Duration) -> Arc<Self> {
+        let mut watch = JoinSet::new();
+        let policies = watch_policies(client, "", &mut watch);
+        // The requests must also start during a fault that keeps the apiservers from responding.
+        drop(tokio::time::timeout(limit, policies.wait_for(1)).await);
+        let may_use_node = load.from_node_if_isolated;
+        Arc::new(Self {
+            reader,
+            policies,
+            users: Mutex::default(),
+            may_use_node,
+            known: Mutex::default(),
+            _watch: watch,
+        })
     }
 
     /// Returns the pod at an address, and remembers it.
@@ -75,7 +76,7 @@ impl Pods for Backends {
     }
 
     fn blocking_policy(&self, address: SocketAddr) -> Option<String> {
-        if self.policies.is_empty() && self.users.get().is_some() {
+        if self.policies.is_empty() && self.users.lock().is_some() {
             return None;
         }
         let policies: Vec<Policy> = self.policies.all().iter().map(|watched| watched.policy.clone()).collect();
@@ -83,8 +84,14 @@ impl Pods for Backends {
             // As on the nodes, no policy selects a pod in the host's network.
             let server = member(world, self.pod(world, address.ip()).filter(|pod| !pod.spec.host_network)?);
             let pods: Vec<Member> = world.active_pods().map(|pod| member(world, pod)).collect();
-            let users = self.users.get_or_init(|| User::all_of(&server, address.port(), &policies, &pods));
-            Some(fastrand::choice(users)?.blocked_by(&server.pod, address.port(), &policies, &pods)?.name.clone())
+            let mut users = self.users.lock();
+            if users.is_none() {
+                let allowed = User::all_of(&server, address.port(), &policies, &pods);
+                *users = (self.may_use_node || !allowed.is_empty()).then_some(allowed);
+            }
+            let outside = [User::outside()];
+            let user = fastrand::choice(users.as_deref().unwrap_or(&outside))?;
+            Some(user.blocked_by(&server.pod, address.port(), &policies, &pods)?.name.clone())
         })
     }
 }

@@ -42,7 +42,8 @@ pub async fn start(state: &ArmState, StartLoad { load, within }: &StartLoad) -> 
         return Err(TimeLimitExceeded { text, limit: *within }.into());
     };
     let ResolvedService { service, port, to } = found?;
-    let to = to.with_pods(Backends::start(&state.runner.client, state.runner.state_reader.clone(), *within).await);
+    let to =
+        to.with_pods(Backends::start(&state.runner.client, state.runner.state_reader.clone(), load, *within).await);
     // Ignore the timeout: a scenario may be about requests that keep failing.
     drop(tokio::time::timeout(state.runner.scaled(WARM_UP_TIMEOUT), settle(state, &mut warm_up, &to)).await);
 

@@ -80,6 +80,10 @@ pub struct Load {
     /// Sends the requests to the Service's node port on this node. Otherwise they enter through any node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
+    /// If NetworkPolicies allow no client when the load starts, sends the requests from the pod's own node, which is never
+    /// blocked. Otherwise these requests are lost.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub from_node_if_isolated: bool,
 }
 
 /// A Service port.
@@ -124,6 +128,7 @@ impl Load {
             timeout: None,
             edge: None,
             node: None,
+            from_node_if_isolated: false,
         }
     }
 

@@ -80,7 +80,7 @@ impl Controls<'_> {
         }
         let address = address().with_context(|| format!("there is no service {full_name}"))?;
         let address = address.map_err(|problem| anyhow!(problem))?;
-        *self.present.load.lock() = Some(LoadGenerator::start(full_name, address));
+        *self.present.load.lock() = Some(LoadGenerator::start(self.client, full_name, address));
         Ok(())
     }
 }

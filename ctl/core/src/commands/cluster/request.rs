@@ -8,8 +8,8 @@ use futures_util::{StreamExt, stream};
 use squall_api::core::v1::{Pod, Service};
 use squall_checkers::Destination;
 use squall_checkers::service::{Frontend, frontend};
-use squall_client::Api;
-use squall_lab::runner::version_of;
+use squall_client::{Api, WAIT_TIMEOUT};
+use squall_lab::runner::{OutsideClient, version_of};
 
 use crate::cli::RequestArgs;
 use crate::failure::Failure;
@@ -29,10 +29,14 @@ pub async fn run(args: &RequestArgs, dir: &Path, namespace: Option<&str>) -> Res
             "the service {name} is headless, so it has no address to send requests to"
         )));
     };
+    let outside = OutsideClient::start(&client, namespace);
+    tokio::time::timeout(WAIT_TIMEOUT, outside.synced())
+        .await
+        .map_err(|_| Failure::error("timed out reading the pods and the NetworkPolicies"))?;
     // Pods may come and go while the requests are under way.
     let pods = Api::<Pod>::new(client, namespace);
     let before = pods.list("", "").await?;
-    let destination = Destination::service(address, name, "/");
+    let destination = Destination::service(address, name, "/").with_pods(outside);
     let requests = stream::iter(0..args.count).map(|_| destination.get_with_pod()).buffer_unordered(CONCURRENCY);
     let responses: Vec<_> = requests.map(|(response, pod)| (response.map(drop), pod)).collect().await;
     // If a fault has struck the apiservers meanwhile, the counts are still worth showing.
