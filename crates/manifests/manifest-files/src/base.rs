@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::gap::Gap;
-use crate::target::{Document, Input, Skipped, Target};
+use crate::target::{Document, Location, Skipped, Target};
 
 /// The old version of all manifests in a test.
 #[derive(Debug, Clone, Default)]
@@ -20,15 +20,23 @@ pub struct Base {
     pub is_cluster: bool,
     /// The names of the unchanged [targets](crate::target::Target), such as charts and overlays. They are not tested.
     pub unchanged: Vec<String>,
-    /// The values files of the unchanged targets. `--fix` must not edit these files, because no fix was verified for
-    /// those targets.
-    pub unchanged_values: Vec<PathBuf>,
+    /// What each target of the new version is rendered from, by the target's name.
+    pub inputs: Arc<BTreeMap<String, Inputs>>,
     /// The parts of the change that the files alone show to be untestable.
     pub gaps: Vec<Gap>,
     /// The targets whose old version cannot be deployed, by name.
     pub broken: BTreeMap<String, Breakage>,
     /// The Flux and Argo CD objects of both versions, by their [place](Target::place).
     pub owner_changes: BTreeMap<String, OwnerChange>,
+}
+
+/// The places in which a fix would change a target.
+#[derive(Debug, Clone, Default)]
+pub struct Inputs {
+    /// The manifests, kustomizations and values files.
+    pub files: BTreeSet<PathBuf>,
+    /// The `HelmRelease` or `Application` that has the values of the chart.
+    pub release: Option<Location>,
 }
 
 /// What is known about a target whose old version cannot be deployed.
@@ -56,11 +64,9 @@ pub struct OwnerChange {
 }
 
 impl Base {
-    /// Records that a target needs no test after all.
-    pub fn set_unchanged(&mut self, target: &Target) {
-        self.unchanged.push(target.name.clone());
-        if let Input::Chart(chart) = &target.input {
-            self.unchanged_values.extend(chart.options.values.iter().cloned().chain([chart.path.join("values.yaml")]));
-        }
+    /// Returns the inputs of the unchanged targets. `--fix` must not edit them, because no fix was verified for those
+    /// targets.
+    pub fn unchanged_inputs(&self) -> impl Iterator<Item = &Inputs> {
+        self.unchanged.iter().filter_map(|name| self.inputs.get(name))
     }
 }

@@ -1,6 +1,6 @@
 //! Reads and replaces files in order to apply fixes. Nothing outside the user's project directory is ever written.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
 use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{MetadataExt, PermissionsExt, fchown};
@@ -14,11 +14,13 @@ use squall_collections::Order;
 use squall_objects::escape::{is_invisible, octal, visible};
 use tempfile::NamedTempFile;
 
+use crate::base::Inputs;
 use crate::change::Change;
 use crate::target::Document;
 use crate::yaml::YamlText;
 
 const CHANGED: &str = "it has changed since it was tested";
+const SHARED: &str = "an unchanged target, which was not tested, also uses it";
 /// The mode of a new file, before the umask.
 const NEW_FILE_MODE: u32 = 0o666;
 
@@ -27,7 +29,9 @@ pub struct Files {
     root: PathBuf,
     /// When the test started to read the manifests.
     started: SystemTime,
-    protected: Vec<PathBuf>,
+    protected: BTreeSet<PathBuf>,
+    /// The file and the line of each `HelmRelease` or `Application` whose values must not be edited.
+    protected_releases: BTreeSet<(PathBuf, u64)>,
     opened: BTreeMap<PathBuf, Rc<File>>,
 }
 
@@ -58,12 +62,19 @@ pub struct Rewrite {
 
 impl Files {
     pub fn new(root: &Path, started: SystemTime) -> Self {
-        Self { root: real_path(root), started, opened: BTreeMap::new(), protected: Vec::new() }
+        Self {
+            root: real_path(root),
+            started,
+            opened: BTreeMap::new(),
+            protected: BTreeSet::new(),
+            protected_releases: BTreeSet::new(),
+        }
     }
 
-    /// Forbids edits to `paths`. An untested chart may use these files too, and a fix must not affect that chart.
-    pub fn protect<'a>(&mut self, paths: impl IntoIterator<Item = &'a PathBuf>) {
-        self.protected.extend(paths.into_iter().map(|path| real_path(path)));
+    /// Forbids edits to the inputs of a target that was not tested.
+    pub fn protect(&mut self, inputs: &Inputs) {
+        self.protected.extend(inputs.files.iter().map(|path| real_path(path)));
+        self.protected_releases.extend(inputs.release.iter().map(|it| (real_path(Path::new(&it.file)), it.line)));
     }
 
     /// Whether a path leads to a place in the project.
@@ -73,6 +84,20 @@ impl Files {
 
     /// Reads a file. Fails if Squall may not edit the file.
     pub fn open(&mut self, path: &Path) -> Result<Rc<File>> {
+        ensure!(!self.protected.contains(&real_path(path)), "cannot edit {}: {SHARED}", path.display());
+        self.load(path)
+    }
+
+    /// Reads the file of a `HelmRelease` or an `Application`, in order to edit the object's values. Such an edit changes
+    /// only the targets that the object installs, whichever other targets read the file.
+    pub fn open_release(&mut self, release: &Document) -> Result<Rc<File>> {
+        let path = Path::new(&release.file);
+        let is_shared = self.protected_releases.contains(&(real_path(path), release.location("").line));
+        ensure!(!is_shared, "cannot edit {} in {}: {SHARED}", release.title(), release.file);
+        self.load(path)
+    }
+
+    fn load(&mut self, path: &Path) -> Result<Rc<File>> {
         let real = real_path(path);
         if let Some(file) = self.opened.get(&real) {
             return Ok(Rc::clone(file));
@@ -98,10 +123,6 @@ impl Files {
 
     fn read(&self, real: &Path) -> Result<Option<String>> {
         ensure!(self.contains(real), "it is outside the project");
-        ensure!(
-            self.protected.iter().all(|path| path != real),
-            "an unchanged target, which was not tested, also uses it"
-        );
         let metadata = match real.symlink_metadata() {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             metadata => metadata?,

@@ -101,7 +101,7 @@ impl History {
             breakage.replaced = model.old_version().map(|old| Arc::new(old.target.clone()));
             breakage.ancestor = Some(ancestor.name);
             match ancestor.is_restored {
-                true => base.set_unchanged(&model.target),
+                true => base.unchanged.push(model.target.name.clone()),
                 false => kept.push(ancestor.upgrade),
             }
         }

@@ -22,6 +22,8 @@ use crate::target::{Document, HelmOptions, Target};
 pub struct Fingerprint {
     /// The hash of the input. It does not depend on where the files are.
     pub hash: Vec<u8>,
+    /// The files and the chart directories that the job names.
+    pub paths: Vec<PathBuf>,
     /// The canonical paths of the input files.
     pub files: Vec<Arc<[PathBuf]>>,
     /// The contents of the files, and the values of the job's owner.
@@ -69,6 +71,7 @@ impl Fingerprints {
         let unbuilt =
             job.dependencies().into_iter().filter(|it| it.source.is_some() && it.copies(&request.boundary).is_empty());
         paths.extend(unbuilt.filter_map(|dependency| dependency.source));
+        print.paths.clone_from(&paths);
         for path in paths {
             let files = self.0.entry(path).or_insert_with_key(|path| Fingerprint::of_files(path, &request.boundary));
             let files = files.as_ref()?;

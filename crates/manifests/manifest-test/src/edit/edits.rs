@@ -6,6 +6,7 @@ use std::time::SystemTime;
 
 use anyhow::{Result, ensure};
 use futures_util::future::LocalBoxFuture;
+use squall_manifest_files::base::Base;
 use squall_manifest_files::repository::Repository;
 use squall_manifest_files::rewrite::{self, FileChanges, Files, Rewrite, real_path, rewrites};
 use squall_manifest_files::target::Input;
@@ -64,7 +65,7 @@ impl Edits {
     ) -> LocalBoxFuture<'a, Self> {
         Box::pin(async move {
             let mut files = Files::new(repository.root(), started);
-            files.protect(outcome.base.iter().flat_map(|base| &base.unchanged_values));
+            outcome.base.iter().flat_map(Base::unchanged_inputs).for_each(|inputs| files.protect(inputs));
             let fixes: Vec<_> = outcome.targets.iter().map(verified_fixes).collect();
             let guard = |rewrite: &Rewrite| ensure_no_secret_spreads(rewrite, secrets, delivery);
             let mut selections = Vec::new();

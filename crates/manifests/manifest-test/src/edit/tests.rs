@@ -115,7 +115,7 @@ async fn unsafe_edit_is_left_out_with_the_fixes_that_need_it() {
 fn file_of_an_untested_target_is_not_edited() {
     let project = Project::new();
     let mut files = project.files();
-    files.protect([&project.file]);
+    files.protect(&squall_manifest_files::base::Inputs { files: [project.file.clone()].into(), release: None });
     assert!(files.open(&project.file).is_err_and(|error| format!("{error:#}").contains("unchanged target")));
 }
 

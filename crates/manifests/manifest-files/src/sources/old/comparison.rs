@@ -1,7 +1,7 @@
 //! Keeps the [targets](crate::target) that differ between two versions, and gives each its old version.
 
-use std::collections::HashSet;
-use std::path::Path;
+use std::collections::{BTreeMap, HashSet};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::{Context, anyhow, ensure};
@@ -12,14 +12,14 @@ use super::pairing::{self, Pair, Previous, gaps};
 use super::rendering::Comparison;
 use super::tree::OldTree;
 use super::{lasting_errors, objections, pairs, removals, unknown};
-use crate::base::Breakage;
+use crate::base::{Breakage, Inputs};
 use crate::files::FileUse;
 use crate::gap::{Cause, Gap};
 use crate::sources::job::Source;
 use crate::sources::request::{Discovery, Request, check_aliases};
 use crate::sources::version::Version;
 use crate::sources::{helm, kustomize, paths, surroundings, workload};
-use crate::target::{OtherVersion, Skipped, Target};
+use crate::target::{Input, OtherVersion, Skipped, Target};
 
 /// The version of the manifests before a change.
 pub struct OldVersion {
@@ -89,6 +89,7 @@ impl Comparison {
 
     async fn finish(mut self, definitions: &Target) -> Discovery {
         self.base.gaps = self.skipped_files();
+        self.base.inputs = Arc::new(self.inputs());
         self.assign_tools();
         self.set_unchanged_aside();
         self.base.gaps.extend(removals::untested(&self.new, &self.old, &self.tree));
@@ -115,9 +116,27 @@ impl Comparison {
             self.add_result(pair);
         }
         self.base.unchanged.sort();
-        let unchanged_values = self.base.unchanged.iter().filter_map(|name| self.values.remove(name)).flatten();
-        self.base.unchanged_values = unchanged_values.collect();
         Discovery { secrets, ..self.new.finish(Some(self.base), self.tree.workspace) }
+    }
+
+    /// Returns the inputs of each job and target of the new version, whether it was rendered or not.
+    fn inputs(&self) -> BTreeMap<String, Inputs> {
+        let is_default_values =
+            |file: &PathBuf| file.ends_with("values.yaml") && file.parent().is_some_and(helm::is_chart);
+        let mut all = BTreeMap::new();
+        for (name, record) in &self.new.records {
+            let mut inputs = self.values.get(name).cloned().unwrap_or_default();
+            inputs.files.extend(record.print.iter().flat_map(|print| print.paths.iter().cloned()));
+            // The directory of a chart may also have the values files of other targets, which Helm does not read.
+            inputs.files.extend(record.files().filter(is_default_values));
+            all.insert(name.clone(), inputs);
+        }
+        for target in self.new.targets.iter().filter(|target| !matches!(target.input, Input::Chart(_))) {
+            let Some(Inputs { files, .. }) = all.get_mut(&target.name) else { continue };
+            files.extend(target.own_documents().map(|document| PathBuf::from(&document.file)));
+            files.extend(target.installed_charts.iter().map(|chart| chart.join("values.yaml")));
+        }
+        all
     }
 
     /// Records a part of the new version that cannot be tested.

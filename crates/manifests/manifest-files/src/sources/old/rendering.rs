@@ -11,7 +11,7 @@ use super::interest::Interest;
 use super::ownership::Consequences;
 use super::pairing::{TargetKey, gaps};
 use super::tree::OldTree;
-use crate::base::Base;
+use crate::base::{Base, Inputs};
 use crate::sources::job::{Job, Source};
 use crate::sources::request::{Request, Role};
 use crate::sources::rounds::Rounds;
@@ -34,8 +34,8 @@ pub struct Comparison {
 
     /// The jobs and targets with the same input in both versions. Maps the new name to the old one.
     pub twins: HashMap<String, String>,
-    /// The values files of each new chart, by the name of its target.
-    pub values: HashMap<String, Vec<PathBuf>>,
+    /// The places that have the values of each new chart, by the name of its job.
+    pub values: HashMap<String, Inputs>,
     /// The local charts of the new version.
     pub charts: BTreeSet<PathBuf>,
     pub base: Base,
@@ -56,9 +56,8 @@ impl Comparison {
         tree: OldTree,
         only: Option<HashSet<String>>,
     ) -> anyhow::Result<Self> {
-        let values = new.jobs.iter().filter_map(|job| Some((job.name.clone(), values_files(job)?))).collect();
         let base = Base { name: tree.name.clone(), commit: tree.commit.clone(), ..Base::default() };
-        let mut comparison = Self { new, old, tree, only, values, base, ..Self::default() };
+        let mut comparison = Self { new, old, tree, only, base, ..Self::default() };
         let mut rounds = Rounds { workspace: &Workspace::default(), own_sources: HashSet::new() };
         let mut restored = HashSet::new();
         loop {
@@ -88,6 +87,7 @@ impl Comparison {
 
     fn scan(&mut self, restored: &mut HashSet<PathBuf>) -> anyhow::Result<()> {
         self.new.scan(&mut |job| {
+            self.values.insert(job.name.clone(), values_of(job));
             self.charts.extend(job.local_chart().map(Path::to_owned));
             Ok(())
         })?;
@@ -181,7 +181,13 @@ impl Comparison {
     }
 }
 
-fn values_files(job: &Job) -> Option<Vec<PathBuf>> {
-    let Source::Chart(chart) = &job.source else { return None };
-    Some(job.request.helm.values.iter().cloned().chain([chart.path.join("values.yaml")]).collect())
+fn values_of(job: &Job) -> Inputs {
+    let mut inputs = Inputs::default();
+    inputs.files.extend(job.local_chart().map(|chart| chart.join("values.yaml")));
+    match &job.source {
+        Source::Chart(_) | Source::Generator(_) => inputs.files.extend(job.request.helm.values_files()),
+        Source::Release(release) => inputs.release = Some(release.object.location("")),
+        Source::Overlay(_) | Source::Build(_) | Source::Refused(_) => {}
+    }
+    inputs
 }

@@ -1,6 +1,6 @@
 //! The place where the user keeps the values of a chart.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
@@ -96,7 +96,7 @@ impl<'a> Destination<'a> {
         files: &mut Files,
     ) -> Result<FileChanges> {
         ensure!(!release.is_from_application_set(), "an ApplicationSet generates it; set the values in the template");
-        let file = files.open(Path::new(&release.file))?;
+        let file = files.open_release(release)?;
         let tested = release.written();
         let is_same = |object: &Value| {
             object["metadata"]["name"] == tested["metadata"]["name"] && object["spec"] == tested["spec"]
