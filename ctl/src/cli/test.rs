@@ -20,8 +20,12 @@ const SHARDS: &str = "Splitting a test";
 /// The flags that run no check.
 const WITHOUT_CHECKS: [&str; 4] = ["explain", "export", "init", "read_cluster"];
 /// The flags that need a verdict.
-const WITH_VERDICT: [&str; 10] =
-    ["baseline", "diff", "fix", "fixed", "junit", "markdown", "merge", "output", "report", "sarif"];
+const WITH_VERDICT: [&str; 11] =
+    ["baseline", "diff", "fix", "fixed", "junit", "markdown", "merge", "output", "report", "sarif", "write_baseline"];
+
+/// The flags with which a new baseline would lack errors, or would accept them without a decision.
+const WITHOUT_NEW_BASELINE: [&str; 9] =
+    ["base", "baseline", "environments", "fetch", "from", "from_cluster", "from_set", "from_values", "watch"];
 
 /// The flags of a manifest test.
 #[derive(Debug, Args)]
@@ -196,9 +200,14 @@ pub struct TestArgs {
     pub fail_on: FailOn,
     /// Ignore the known findings listed in this file
     ///
-    /// If the file does not exist, it is created from the current findings, except in the test of a change.
+    /// The file must exist. To create it, use --write-baseline.
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub baseline: Option<PathBuf>,
+    /// Accept the current errors, and write them to a file for --baseline
+    ///
+    /// An existing baseline is replaced. An incomplete test writes nothing.
+    #[arg(long, value_name = "FILE", conflicts_with_all = WITHOUT_CHECKS, conflicts_with_all = WITHOUT_NEW_BASELINE, help_heading = OUTPUT)]
+    pub write_baseline: Option<PathBuf>,
     /// Show every check, finding, note and assumption
     #[arg(long, help_heading = OUTPUT)]
     pub verbose: bool,

@@ -1,4 +1,5 @@
 # Enters an empty repository, and defines the functions that the cases in this directory use.
+data=$(dirname "${BASH_SOURCE[0]}")/..
 cd "$(mktemp -d)"
 git init -q
 

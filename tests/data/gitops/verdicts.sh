@@ -112,7 +112,7 @@ done
 put squall.yaml 'exclude: [app]'
 change --allow-existing-gaps; has 'exit 4'
 rm squall.yaml
-show --only rollout --baseline known.txt
+show --only rollout --write-baseline known.txt
 show --base HEAD --only rollout --baseline known.txt
 has PASS 'accepts its own error'
 git add known.txt; git commit -qm accept

@@ -1,7 +1,7 @@
 //! A *target* is a set of documents that are tested together. They come from one chart, one kustomize overlay or one
 //! group of plain manifests.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -25,17 +25,13 @@ pub const DEFAULT_RELEASE: &str = "test";
 pub struct Target {
     /// The path by which the user knows the target, such as `charts/web`.
     pub name: String,
-    /// The names that the target would have if Squall ignored the settings, such as patches, with which Flux or Argo CD
-    /// deploys it. A baseline file, which lists known errors, may refer to the target by these names.
-    pub former_names: Vec<String>,
-    /// The object names and namespaces that contain the value of a Flux variable. Each maps to the name that Squall
-    /// would make up if it did not know that value.
-    pub names_without_variables: HashMap<String, String>,
     /// The *environment*: the name of the cluster that the target is deployed to. `None` if the files do not say.
     pub environment: Option<String>,
     /// The names of the owners that deploy the target, and of the targets that define those owners, outermost first. An
     /// *owner* is an object such as a Flux `Kustomization`.
     pub owners: Vec<String>,
+    /// The Flux and Argo CD objects among those owners, outermost first.
+    pub deployers: Vec<Arc<Deployer>>,
     /// Whether the repository has owners, but none of them deploys the target. It is tested only because it has changed.
     pub is_undeployed: bool,
     /// How the documents were produced.
@@ -60,6 +56,8 @@ pub struct Target {
     pub input: Input,
     /// The settings with which Flux or Argo CD builds the documents.
     pub customization: Option<Arc<Customization>>,
+    /// The values that the user has given to placeholders, if Flux or Argo CD builds the documents.
+    pub given_variables: BTreeMap<String, String>,
     /// The absolute paths of the local charts that helmfile rendered for the target.
     pub installed_charts: Vec<PathBuf>,
     /// The tool that deploys the documents.
@@ -78,6 +76,17 @@ pub struct Target {
     pub substituted_secrets: Vec<Document>,
     /// The files and servers that may be accessed while the target is rendered.
     pub boundary: Boundary,
+}
+
+/// A Flux or Argo CD object that deploys a target, directly or through other such objects.
+#[derive(Debug)]
+pub struct Deployer {
+    /// The object. Its namespace is `default` if the manifest specifies none.
+    pub id: ObjectId,
+    /// The name of the target that defines the object.
+    pub parent: String,
+    /// The names of the charts, overlays and groups of plain manifests from which the object takes its manifests.
+    pub sources: BTreeSet<String>,
 }
 
 /// Another version of a target.
@@ -142,43 +151,6 @@ impl Target {
     #[must_use]
     pub fn is_plain(&self) -> bool {
         self.kind == TargetKind::Manifests && matches!(self.input, Input::Files)
-    }
-
-    /// Returns the names that the object `name` may have without the settings of Flux or Argo CD. See
-    /// [`Self::former_names`].
-    #[must_use]
-    pub fn former_object_names(&self, name: &str) -> Vec<String> {
-        let mut names = vec![name.to_owned()];
-        names.extend(self.names_without_variables.get(name).cloned());
-        if let Some(settings) = &self.customization {
-            names.extend(settings.names_patched_to(name).map(str::to_owned));
-            let bare = name.strip_prefix(settings.text("namePrefix"));
-            names.extend(bare.and_then(|it| it.strip_suffix(settings.text("nameSuffix"))).map(str::to_owned));
-        }
-        if let TargetKind::Chart { release } = &self.kind {
-            // Most charts name objects `RELEASE-CHART`, or just `RELEASE` if the release name contains the chart's
-            // name. Convert both forms to the default release name.
-            names.extend([name.replacen(release, DEFAULT_RELEASE, 1), format!("{DEFAULT_RELEASE}-{name}")]);
-        }
-        names
-    }
-
-    /// Returns the names by which `squall.yaml` can refer to an object, in order of precedence: `namespace/name`,
-    /// `name`, and then both without the settings of Flux or Argo CD.
-    #[must_use]
-    pub fn project_names(&self, namespace: &str, name: &str) -> Vec<String> {
-        let mut names = vec![format!("{namespace}/{name}"), name.to_owned()];
-        if self.former_names.is_empty() {
-            return names;
-        }
-        let imposed = self.customization.as_ref().map_or("", |settings| settings.text("namespace"));
-        let default = [imposed, &self.namespace].contains(&namespace).then_some("default");
-        let namespaces = [Some(namespace), default, self.names_without_variables.get(namespace).map(String::as_str)];
-        for former in self.former_object_names(name) {
-            names.extend(namespaces.iter().flatten().map(|namespace| format!("{namespace}/{former}")));
-            names.push(former);
-        }
-        names
     }
 
     /// Adds documents in front of the others.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use squall_collections::Order;
 use squall_lab::scenario::WorkloadKind;
+use squall_manifest_files::sources::migration::project_names;
 use squall_workload::content::details::Details;
 use squall_workload::object::Object;
 use squall_workload::probes::probe_port;
@@ -97,7 +98,7 @@ fn read(
         return Err("it has no pod template".to_owned());
     };
     let template = pods.template.clone();
-    let names = manifests.target.project_names(&object.namespace, &object.name);
+    let names = project_names(&manifests.target, &object.namespace, &object.name);
     let stated = names.iter().find_map(|name| stated.get(name));
     let facts = stated.cloned().unwrap_or_default().or(Facts::from_annotations(&template.metadata.annotations)?);
     let pointer = format!("{}/replicas", custom.as_ref().map_or("/spec", |custom| &custom.spec));

@@ -57,9 +57,6 @@ pub struct Finding {
     pub is_temporary: bool,
     /// The harm, if it is worse than what the rule normally reports.
     pub harm: Option<Harm>,
-    /// The names (rule and `cause`) that the finding had in earlier releases of Squall. Users can still refer to these
-    /// names in a baseline file and under `ignore` in `squall.yaml`.
-    pub aliases: Vec<(Rule, String)>,
     /// The failure of the whole application that the finding reports.
     pub failure: Option<Box<Failure>>,
     /// How to resolve the problem.
@@ -315,7 +312,6 @@ impl Finding {
             is_recurring: false,
             is_temporary: false,
             harm: None,
-            aliases: Vec::new(),
             failure: None,
             remedy: Remedy::None,
             status: Status::New,
@@ -434,11 +430,6 @@ impl Finding {
             Remedy::Fix(fix) if matches!(self.status, Status::New | Status::Known) => Some(fix),
             Remedy::Fix(_) | Remedy::None | Remedy::Decision { .. } => None,
         }
-    }
-
-    /// Returns the rule and the cause of the finding, and then its aliases.
-    pub fn names(&self) -> impl Iterator<Item = (Rule, &str)> {
-        [(self.rule, &*self.cause)].into_iter().chain(self.aliases.iter().map(|(rule, cause)| (*rule, &**cause)))
     }
 
     /// Whether the finding fails the test.

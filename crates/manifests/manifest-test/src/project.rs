@@ -309,7 +309,10 @@ impl Project {
     #[must_use]
     pub fn unknown_names(&self, models: &[Model]) -> Vec<String> {
         let known = BTreeSet::from_iter(models.iter().flat_map(|model| {
-            model.objects.iter().flat_map(|object| model.target.project_names(&object.namespace, &object.name))
+            model
+                .objects
+                .iter()
+                .flat_map(|object| sources::migration::project_names(&model.target, &object.namespace, &object.name))
         }));
         let names = self.apps.keys().chain(self.ignore.iter().filter_map(|entry| entry.workload.as_ref()));
         let names = names.chain(self.availability.iter().flat_map(|entry| entry.workloads.iter().flatten()));

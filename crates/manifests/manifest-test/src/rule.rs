@@ -136,15 +136,6 @@ pub enum Property {
     ReportsInUpgrade(squall_application::Outcome),
     /// The object of a finding does not work, so the simulation of the whole application leaves it out.
     BreaksObject,
-    /// Earlier releases reported the problem under another rule, which still matches it in ignores and baselines.
-    Formerly {
-        /// The identifier of that rule.
-        rule: &'static str,
-        /// The cause in those findings, if it differed.
-        cause: Option<&'static str>,
-    },
-    /// In version 1 of the baseline format, the rule's findings are listed as `never works`.
-    NeverWorksInFormat1,
 }
 
 impl Harm {

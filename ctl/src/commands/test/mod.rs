@@ -173,7 +173,7 @@ async fn run_test(
                 directory: PathBuf::new(),
                 cache: open_cache(args, &request.boundary),
                 sharding,
-                announces_errors: std::io::stderr().is_terminal() && args.baseline.is_none(),
+                announces_errors: std::io::stderr().is_terminal() && !has_baseline(args),
                 is_exhaustive: args.exhaustive,
                 keeps_timelines: args.report.is_some(),
                 context,
@@ -387,13 +387,17 @@ fn settings(args: &TestArgs, project: &Project, working_directory: &Path) -> Res
     })
 }
 
+const fn has_baseline(args: &TestArgs) -> bool {
+    args.baseline.is_some() || args.write_baseline.is_some()
+}
+
 fn exit_code(args: &TestArgs, report: &Report) -> u8 {
     let has_losses = report.workloads.iter().flat_map(|workload| &workload.rows).any(|row| row.has_losses());
     let has_advice = report.findings.iter().any(FindingReport::is_open);
     let fails = match args.fail_on {
         // A baseline cannot list advice or lost requests as known. With a baseline, only new errors therefore fail the
         // test.
-        FailOn::Any => report.verdict == Verdict::Fail || (args.baseline.is_none() && (has_losses || has_advice)),
+        FailOn::Any => report.verdict == Verdict::Fail || (!has_baseline(args) && (has_losses || has_advice)),
         FailOn::Errors => report.verdict == Verdict::Fail,
         FailOn::Fixable => report.findings.iter().any(|finding| finding.fails() && finding.fix.is_some()),
         FailOn::Never => return 0,

@@ -1,5 +1,6 @@
 //! The files that a test writes. Each path is checked before the test, so that no result is lost to a typo.
 
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -29,7 +30,7 @@ pub struct Outputs<'a> {
     pub args: &'a TestArgs,
     /// The time before the manifests were read.
     pub started: SystemTime,
-    /// The known findings from `--baseline`, if that file exists.
+    /// The known findings from `--baseline`.
     baseline: Option<Baseline>,
     boundary: &'a Boundary,
 }
@@ -37,40 +38,25 @@ pub struct Outputs<'a> {
 impl<'a> Outputs<'a> {
     /// Checks that every file can be written, and reads the baseline.
     pub fn prepare(args: &'a TestArgs, boundary: &'a Boundary) -> Result<Self, Failure> {
-        let existing = args.baseline.as_ref().filter(|path| path.exists());
-        let new_baseline = args.baseline.iter().filter(|_| existing.is_none());
-        for path in [&args.report, &args.junit, &args.sarif, &args.markdown, &args.fixed]
+        for path in [&args.report, &args.junit, &args.sarif, &args.markdown, &args.fixed, &args.write_baseline]
             .into_iter()
             .flatten()
-            .chain(new_baseline)
         {
             destination::check(path, boundary)
                 .map_err(|error| usage_error(format!("cannot write {}: {error}", path.display())))?;
         }
-        if let Some(path) = args.fixed.as_ref().filter(|path| path.is_file())
-            && !squall_client::files::bytes(path)
-                .is_ok_and(|old| old.is_empty() || old.starts_with(FIXED_MARK.as_bytes()))
-        {
-            return Err(usage_error(format!(
-                "--fixed would replace {}, which it did not generate; choose a new file",
-                path.display()
-            )));
-        }
-        let baseline = existing.map(|path| {
-            let real = boundary.check_named(path).map_err(std::io::Error::other);
-            let text = real.and_then(|_| squall_client::files::text(path)).map_err(|error| error.to_string());
-            text.and_then(|text| Baseline::parse(&text))
-                .map_err(|error| usage_error(format!("reading {}: {error}", path.display())))
-        });
+        check_replaceable("--fixed", args.fixed.as_deref(), |old| old.starts_with(FIXED_MARK))?;
+        check_replaceable("--write-baseline", args.write_baseline.as_deref(), Baseline::has_header)?;
+        let baseline = args.baseline.as_deref().map(|path| read_baseline(path, boundary));
         let started = squall_platform::time::system_time();
         Ok(Self { args, started, baseline: baseline.transpose()?, boundary })
     }
 
-    /// Marks the findings that the baseline file lists as known. If the file does not exist, creates it from the
-    /// current findings, unless the test is incomplete or is about a change.
+    /// Marks the findings that `--baseline` lists as known. With `--write-baseline`, writes a baseline from the current
+    /// findings and applies that, unless the test is incomplete.
     pub async fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
-        match (&self.baseline, &self.args.baseline) {
-            (Some(baseline), Some(path)) => match old_baseline(path, outcome).await {
+        if let Some((baseline, path)) = self.baseline.as_ref().zip(self.args.baseline.as_ref()) {
+            match old_baseline(path, outcome).await {
                 Ok(Some(old)) => baseline.apply_edited(&old, outcome, repository),
                 result => {
                     outcome
@@ -78,21 +64,17 @@ impl<'a> Outputs<'a> {
                         .extend(result.err().map(|error| format!("the change to {} ({error:#})", path.display())));
                     baseline.apply(outcome, repository);
                 }
-            },
-            (None, Some(path)) if outcome.base.is_some() => line_error(&format!(
-                "warning: the baseline {} does not exist, so it accepts nothing; to create it, test without an old version",
-                path.display()
-            )),
-            (None, Some(path)) if outcome.warnings.is_empty() => {
+            }
+        }
+        match &self.args.write_baseline {
+            Some(path) if outcome.warnings.is_empty() => {
                 let baseline = Baseline::of(outcome, repository);
                 self.write_file(path, &baseline.to_text())?;
                 line_error(&format!("wrote {} findings to {}", baseline.count(), path.display()));
                 baseline.apply(outcome, repository);
             }
-            (None, Some(path)) => {
-                line_error(&format!("{} was not written, because the test is incomplete", path.display()));
-            }
-            (_, None) => {}
+            Some(path) => line_error(&format!("{} was not written, because the test is incomplete", path.display())),
+            None => {}
         }
         Ok(())
     }
@@ -175,6 +157,30 @@ impl<'a> Outputs<'a> {
         destination::write(path, contents, readers, self.boundary)
             .map_err(|error| usage_error(format!("writing {}: {error}", path.display())).with_code(INCONCLUSIVE))
     }
+}
+
+/// Fails if `flag` would replace a file that has content, and that `is_own` does not recognize.
+fn check_replaceable(flag: &str, path: Option<&Path>, is_own: fn(&str) -> bool) -> Result<(), Failure> {
+    let Some(path) = path.filter(|path| path.is_file()) else { return Ok(()) };
+    match squall_client::files::text(path) {
+        Ok(old) if old.is_empty() || is_own(&old) => Ok(()),
+        _ => Err(usage_error(format!(
+            "{flag} would replace {}, which it did not generate; choose a new file",
+            path.display()
+        ))),
+    }
+}
+
+fn read_baseline(path: &Path, boundary: &Boundary) -> Result<Baseline, Failure> {
+    let real = boundary.check_named(path).map_err(std::io::Error::other);
+    let text = real.and_then(|_| squall_client::files::text(path)).map_err(|error| match error.kind() {
+        ErrorKind::NotFound => {
+            "the baseline does not exist; correct the path, or create the file with --write-baseline".to_owned()
+        }
+        _ => error.to_string(),
+    });
+    text.and_then(|text| Baseline::parse(&text))
+        .map_err(|error| usage_error(format!("reading {}: {error}", path.display())))
 }
 
 /// Returns the baseline at the base revision, if the tested change edits it.

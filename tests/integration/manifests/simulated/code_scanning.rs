@@ -45,6 +45,7 @@ async fn findings_in_the_baseline_are_not_alerts() {
     let _serial = SERIAL.lock().await;
     let (_directory, ctl) = repository(&[("web.yaml", WEB)]);
     assert_eq!(alerts(&ctl.run("test web.yaml --only rollout -o sarif").await.unwrap()), ["pre-stop web.yaml"]);
+    ctl.succeed("test web.yaml --only rollout --write-baseline baseline.txt").await.unwrap();
     let accepted = ctl.succeed("test web.yaml --only rollout --baseline baseline.txt -o sarif").await.unwrap();
     assert_eq!(alerts(&accepted), [""; 0]);
 }

@@ -30,8 +30,13 @@ fn settings_of_flux_and_argo_cd_are_applied() {
 }
 
 #[test]
-fn baselines_may_use_former_names() {
+fn baselines_are_written_on_request_and_migrated() {
     run_cases("baselines.sh");
+}
+
+#[test]
+fn fixes_leave_unchanged_targets_alone() {
+    run_cases("fixes.sh");
 }
 
 #[test]

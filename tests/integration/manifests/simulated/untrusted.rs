@@ -132,7 +132,8 @@ fn no_input_reaches_a_file_or_a_server_outside_the_project() {
         let test = format!("squall test {CI_FLAGS} --baseline known.txt");
         let script = format!(
             "exec 2>&1; rm -f ../r.*; set +e
-             {test} --base HEAD; cat ../r.*; [ -L known.txt ] || rm -f known.txt; [ -L squall.xml ] || rm -f squall.xml
+             if [ -L known.txt ]; then squall test {CI_FLAGS} --write-baseline known.txt; else : >known.txt; fi
+             {test} --base HEAD; cat ../r.*; [ -L squall.xml ] || rm -f squall.xml
              git add -A; git commit -qm a; git checkout -q $(git rev-list --max-parents=0 HEAD) -- .
              sed -i s/:1/:2/ base/api.yaml; echo 'b: 1' >>chart/values.yaml
              {test} --base HEAD; cat ../r.*"

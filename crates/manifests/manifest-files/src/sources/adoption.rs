@@ -14,7 +14,7 @@ use super::version::{Naming, Record, Version};
 use super::workspace::Workspace;
 use super::{helm, paths};
 use crate::boundary;
-use crate::target::{Document, Input, Target};
+use crate::target::{DEFAULT_NAMESPACE, Deployer, Document, Input, Target};
 
 /// Owners that are nested more deeply are reported as not tested.
 const MAX_DEPTH: usize = 12;
@@ -32,7 +32,6 @@ struct Adoptee {
     /// The name of the target that defines the owner.
     parent: String,
     namespace: String,
-    former_parents: Arc<BTreeSet<String>>,
     request: Arc<Request>,
     lineage: Lineage,
     /// Each job, without a name yet, and the canonical paths that it deploys.
@@ -114,14 +113,12 @@ fn read_all(
             let helm = &mut Arc::make_mut(&mut request).helm;
             (helm.values, helm.are_values_found) = (Vec::new(), false);
         }
-        let former_parents = Arc::new(record.former_names.clone());
         for place in group {
             let object = &target.documents[place.document];
             let mut adoptee = Adoptee {
                 object: object.clone(),
                 parent: target.name.clone(),
                 namespace: target.namespace.clone(),
-                former_parents: Arc::clone(&former_parents),
                 request: Arc::clone(&request),
                 lineage: lineage(object, target, record, version, naming),
                 parts: Vec::new(),
@@ -150,6 +147,7 @@ fn lineage(owner: &Document, parent: &Target, record: &Record, version: &Version
             root: Arc::new(Root { holder, owner: owner.id("") }),
             owners: Vec::new(),
             names: Vec::new(),
+            deployers: Vec::new(),
             environment,
             is_environment_stated: record.request.environment.is_some(),
         }
@@ -208,8 +206,7 @@ impl Adoptee {
 
     /// Adds a target with the `Application` objects of an `ApplicationSet`.
     async fn expand(&mut self, version: &mut Version, workspace: &Workspace) {
-        let mut record =
-            Record { request: Arc::clone(&self.request), former_names: self.former_names(), ..Record::default() };
+        let mut record = Record { request: Arc::clone(&self.request), ..Record::default() };
         let expanded = gitops::expand(&self.object, &self.request, workspace, &mut record.definitions).await;
         record.print = Some(Fingerprint::of_expansion(
             &self.object,
@@ -218,7 +215,7 @@ impl Adoptee {
             &self.request.boundary,
         ));
         record.definitions.push(PathBuf::from(&self.object.file));
-        let name = self.register(&gitops::release_name(&self.parent, &self.object), None, record, version);
+        let name = self.register(&gitops::release_name(&self.parent, &self.object), None, &[], record, version);
         self.possible.retain(|_| !expanded.as_ref().is_ok_and(|target| target.errors.is_empty()));
         let rendered = match expanded {
             Ok(it) => {
@@ -244,21 +241,28 @@ impl Adoptee {
                     name = format!("{name} ({path})");
                 }
             }
-            let mut record =
-                Record { request: Arc::clone(&job.request), former_names: self.former_names(), ..Record::default() };
-            record
-                .former_names
-                .extend(paths.iter().filter_map(|path| version.found.names.get(path)).flatten().cloned());
+            let record = Record { request: Arc::clone(&job.request), ..Record::default() };
             let directory =
                 if let Source::Build(build) = &job.source { Some(&*build.synced.path) } else { job.local_chart() };
-            let name = self.register(&name, directory, record, version);
+            let name = self.register(&name, directory, &paths, record, version);
             version.jobs.push(Job { name, ..job });
         }
     }
 
-    fn register(&self, name: &str, directory: Option<&Path>, record: Record, version: &mut Version) -> String {
+    /// Registers a target that consists of the canonical `paths`, and returns its name.
+    fn register(
+        &self,
+        name: &str,
+        directory: Option<&Path>,
+        paths: &[PathBuf],
+        record: Record,
+        version: &mut Version,
+    ) -> String {
         let record = Record { environment: self.lineage.environment.clone(), ..record };
-        let name = version.register(name, self.qualified_name(&self.parent), record);
+        let id = self.object.id(DEFAULT_NAMESPACE);
+        let qualified =
+            format!("{} ({} in {})", self.parent, self.object.title(), self.object.namespace_or(DEFAULT_NAMESPACE));
+        let name = version.register(name, qualified, record);
         let (target, directory) = (name.clone(), directory.map(Path::to_owned));
         version.owners.origins.push(Origin {
             target,
@@ -267,18 +271,10 @@ impl Adoptee {
             spec: self.object.json["spec"].clone(),
             directory,
         });
-        version.owners.lineages.insert(name.clone(), self.lineage.clone());
+        let sources = paths.iter().filter_map(|path| version.found.names.get(path)).flatten().cloned().collect();
+        let mut lineage = self.lineage.clone();
+        lineage.deployers.push(Arc::new(Deployer { id, parent: self.parent.clone(), sources }));
+        version.owners.lineages.insert(name.clone(), lineage);
         name
-    }
-
-    fn former_names(&self) -> BTreeSet<String> {
-        let parents = [&self.parent].into_iter().chain(self.former_parents.iter());
-        // Only the innermost owner is qualified, or each level would double the number of names.
-        let parents = parents.filter(|parent| **parent == self.parent || !parent.contains(" in "));
-        parents.flat_map(|parent| [gitops::release_name(parent, &self.object), self.qualified_name(parent)]).collect()
-    }
-
-    fn qualified_name(&self, parent: &str) -> String {
-        format!("{parent} ({} in {})", self.object.title(), self.object.namespace_or("default"))
     }
 }

@@ -17,6 +17,7 @@ mod fingerprint;
 mod inventory;
 mod job;
 mod markers;
+pub mod migration;
 mod old;
 mod owners;
 mod prerequisites;

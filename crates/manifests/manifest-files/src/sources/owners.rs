@@ -10,7 +10,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use squall_objects::ObjectId;
 
-use crate::target::Document;
+use crate::target::{Deployer, Document};
 
 /// An owner that the search for manifests found.
 #[derive(Debug, PartialEq, Eq, Hash)]
@@ -28,6 +28,8 @@ pub struct Lineage {
     pub owners: Vec<ObjectId>,
     /// See [`Target::owners`](crate::target::Target::owners).
     pub names: Vec<String>,
+    /// See [`Target::deployers`](crate::target::Target::deployers).
+    pub deployers: Vec<Arc<Deployer>>,
     pub environment: Option<String>,
     /// Whether an owner or `squall.yaml` names the environment. Otherwise it is named after the root.
     pub is_environment_stated: bool,

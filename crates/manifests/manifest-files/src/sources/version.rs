@@ -70,8 +70,6 @@ pub struct Record {
     pub print: Option<Fingerprint>,
     /// The files that define it, such as `Chart.yaml`.
     pub definitions: Vec<PathBuf>,
-    /// See [`Target::former_names`].
-    pub former_names: BTreeSet<String>,
     /// See [`Target::environment`].
     pub environment: Option<String>,
     /// The owners in the target whose manifests cannot be rendered as they are deployed.
@@ -183,9 +181,8 @@ impl Version {
             Source::Release(_) | Source::Build(_) | Source::Refused(_) => return,
         };
         let (name, request) = (naming(&job.name), Arc::clone(&job.request));
-        let mut record =
+        let record =
             Record { request, found_at: Some(path.clone()), is_named: job.is_named(), generator, ..Record::default() };
-        record.former_names.extend((job.request.helm.are_values_found && !record.is_optional()).then(|| name.clone()));
         let name = self.add_found(&name, record);
         self.found.names.entry(path).or_default().insert(name.clone());
         self.jobs.push(Job { name, ..job });
@@ -256,13 +253,14 @@ impl Version {
             Rendered::Target(target) => {
                 let environment = self.records.get(&name).and_then(|record| record.environment.clone());
                 let is_undeployed = self.records.get(&name).is_some_and(|record| record.is_undeployed);
-                let owners = self.owners.lineages.get(&name).map(|it| it.names.clone()).unwrap_or_default();
-                self.targets.push(Target { name, environment, owners, is_undeployed, ..*target });
+                let lineage = self.owners.lineages.get(&name);
+                let (owners, deployers) =
+                    lineage.map(|it| (it.names.clone(), it.deployers.clone())).unwrap_or_default();
+                self.targets.push(Target { name, environment, owners, deployers, is_undeployed, ..*target });
             }
             Rendered::Releases(releases) => {
                 let mut record = self.records.get(&name).cloned().unwrap_or_default();
                 record.environment.get_or_insert_with(|| name.clone());
-                record.former_names.insert(name.clone());
                 for target in releases {
                     let own = format!("{name} ({})", target.name);
                     let own = self.register(&own, own.clone(), record.clone());
@@ -400,9 +398,6 @@ impl Version {
     pub fn finish(mut self, base: Option<Base>, workspace: Workspace) -> Discovery {
         self.targets.order_by(|left, right| left.name.cmp(&right.name));
         for target in &mut self.targets {
-            target
-                .former_names
-                .extend(self.records.get(&target.name).into_iter().flat_map(|it| it.former_names.clone()));
             target.assumptions.extend(target.is_undeployed.then(|| "it is deployed alone, and by hand".to_owned()));
         }
         self.unrendered.retain(|name, _| !self.records.get(name).is_some_and(Record::is_optional));

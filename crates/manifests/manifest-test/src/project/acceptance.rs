@@ -8,6 +8,7 @@ use crate::finding::{Finding, Severity, Status};
 use crate::harm;
 use crate::observation::Behavior;
 use crate::rule::Rule;
+use crate::rules;
 
 /// Findings that the user has decided to accept.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
@@ -28,7 +29,7 @@ pub struct Ignore {
 pub fn accept(ignores: &[Ignore], model: &Model, behaviors: &[Behavior], findings: &mut [Finding]) {
     for finding in findings {
         let is_named = |name: &String| finding.workload.is_some_and(|index| model.workloads[index].is_named(name));
-        let has_rule = |ignore: &Ignore| finding.names().any(|(rule, _)| rule == ignore.rule);
+        let has_rule = |ignore: &Ignore| rules::covers(ignore.rule, model, finding);
         let ignore = ignores.iter().find(|it| has_rule(it) && it.workload.as_ref().is_none_or(is_named));
         let reason = ignore.map(|ignore| ignore.reason.as_str()).or_else(|| {
             let index = finding.workload.filter(|_| finding.severity != Severity::Note)?;

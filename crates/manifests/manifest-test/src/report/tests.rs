@@ -167,11 +167,11 @@ fn accepted_finding_hides_no_other() {
     };
     let known = || outcome(&edited(&[NO_HOOK]), CauseKind::EarlyEnd, 0);
     let baseline = Baseline::of(&known(), &repository).to_text();
-    assert_eq!(baseline, "# squall test baseline, format 2\npre-stop\tk8s.yaml: Deployment default/web\tno-hook\n");
+    assert_eq!(baseline, "# squall test baseline, format 3\npre-stop\tk8s.yaml: Deployment default/web\tno-hook\n");
     assert_eq!(verdict(&baseline.replace('\n', "\r\n"), known()), Verdict::Pass);
     let recreate = edited(&[NO_HOOK, ["replicas: 3", "replicas: 3\n  strategy: {type: Recreate}"]]);
     assert_eq!(verdict(&baseline, outcome(&recreate, CauseKind::Gap, 0)), Verdict::Fail);
     assert_eq!(verdict("web: rollout\n", known()), Verdict::Pass, "format 1");
     assert_eq!(verdict("web: drain\n", known()), Verdict::Fail, "format 1");
-    assert!(Baseline::parse("# squall test baseline, format 3\n").is_err());
+    assert!(Baseline::parse("# squall test baseline, format 4\n").is_err());
 }

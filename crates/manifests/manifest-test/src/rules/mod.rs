@@ -14,6 +14,7 @@ mod detector;
 mod diagnosis;
 mod evidence;
 mod image_defects;
+pub mod migration;
 mod open_requests;
 mod outcomes;
 mod probes;
@@ -52,7 +53,7 @@ use crate::application::TracedFailure;
 use crate::check::Check;
 use crate::finding::Finding;
 use crate::observation::Behavior;
-use crate::rule::Rule;
+use crate::rule::{Property, Rule};
 use crate::upgrade::Transition;
 
 /// Declares the module of each rule, and lists its `RULE` and its `DETECTORS`.
@@ -202,6 +203,14 @@ pub fn evident_failures(versions: &Versions<'_>, plan: &Plan) -> Vec<(Rule, Fail
 /// Pairs a failure with the rule that reports its outcome.
 pub fn with_rule(failure: Failure) -> Option<(Rule, Failure)> {
     Some((outcomes::rule_of(Rule::ALL, failure.outcome)?, failure))
+}
+
+/// Whether an `ignore` entry for `rule` applies to a finding. The rule of an outcome also covers the signs that endanger
+/// the outcome.
+pub fn covers(rule: Rule, model: &Model, finding: &Finding) -> bool {
+    finding.rule == rule
+        || finding.failure.as_ref().is_some_and(|failure| rule.has(Property::Reports(failure.outcome)))
+        || migration::earlier_names(model, finding).iter().any(|(earlier, _)| *earlier == rule)
 }
 
 /// Adds findings for `failures` to `findings`. The failures come from simulating all workloads together.

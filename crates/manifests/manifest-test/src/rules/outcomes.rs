@@ -66,22 +66,6 @@ pub fn rule_of(rules: &[Rule], outcome: Outcome) -> Option<Rule> {
     rules.iter().copied().find(|rule| rule.has(Property::Reports(outcome)))
 }
 
-/// Returns the names that a sign had when the rule of its outcome reported it.
-fn former_names(
-    rules: &[Rule],
-    rule: Rule,
-    TracedFailure { failure, is_evident, .. }: &TracedFailure,
-) -> Vec<(Rule, String)> {
-    let is_job = failure.subject.is("Job") || failure.subject.is("CronJob");
-    let of_job = (*is_evident && is_job && failure.outcome == Outcome::PodsStart).then_some(Outcome::WorkFinishes);
-    let of_outcomes = [failure.outcome].into_iter().chain(of_job).filter_map(|outcome| rule_of(rules, outcome));
-    let declared = rule.properties.iter().filter_map(|property| {
-        let Property::Formerly { rule, cause } = property else { return None };
-        Some((*rules.iter().find(|it| it.id == *rule)?, cause.unwrap_or(&failure.key).to_owned()))
-    });
-    of_outcomes.filter(|other| *other != rule).map(|other| (other, failure.key.clone())).chain(declared).collect()
-}
-
 fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
     let TracedFailure { rule, failure, origin, is_evident } = traced;
     // A new image often only triggers an existing flaw, so do not point the finding at the image.
@@ -103,8 +87,6 @@ fn finding(rules: &[Rule], model: &Model, traced: &TracedFailure) -> Finding {
         is_temporary: failure.is_temporary,
         failure: Some(failure.clone().into()),
         details: describe_cause(traced).chain(affected(failure)).collect(),
-
-        aliases: former_names(rules, *rule, traced),
         ..Finding::new(*rule, site.object.to_string(), location, failure.sentence())
     };
     if matches!(origin, Origin::OldVersion) {

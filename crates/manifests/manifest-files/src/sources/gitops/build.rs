@@ -1,6 +1,6 @@
 //! Renders a directory as the Flux or Argo CD object that applies it does.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::refusals;
@@ -11,8 +11,8 @@ use crate::sources::kustomize::{self, Overlay, Overlays};
 use crate::sources::patterns::{Pattern, Wildcard};
 use crate::sources::rendered::Rendered;
 use crate::sources::request::Request;
-use crate::sources::{appearance, background, helm, paths, patterns, placeholders, plain};
-use crate::target::{Document, Input};
+use crate::sources::{appearance, background, helm, paths, patterns, plain};
+use crate::target::Input;
 
 /// A directory that is ready to be rendered.
 pub struct Build {
@@ -153,7 +153,7 @@ impl Build {
             let errors = target.errors.iter_mut().filter(|error| error.location.file == generated);
             errors.for_each(|error| error.location = synced.object.location(""));
         }
-        target.names_without_variables = names_without_variables(&target.documents, request);
+        target.given_variables.clone_from(&request.variables);
         target.tool = synced.tool;
         if synced.tool.program == Program::Flux {
             target.build_options.remove(kustomize::LOAD_OPTION);
@@ -163,18 +163,4 @@ impl Build {
         target.substituted_secrets = synced.secrets;
         Ok(Rendered::Target(target))
     }
-}
-
-/// Finds the names and namespaces that contain a substituted Flux variable. Maps each one to the name that Squall would
-/// make up if it did not know the variable's value.
-fn names_without_variables(documents: &[Document], request: &Request) -> HashMap<String, String> {
-    let mut names = HashMap::new();
-    for document in documents {
-        let Some(json) = document.symbolic.clone() else { continue };
-        let mut former = [Document { json, ..Document::default() }];
-        placeholders::fill(&mut former, request);
-        let pairs = ["/metadata/name", "/metadata/namespace"].map(|it| (document.text(it), former[0].text(it)));
-        names.extend(pairs.into_iter().filter(|(now, then)| now != then).map(|(now, then)| (now.into(), then.into())));
-    }
-    names
 }

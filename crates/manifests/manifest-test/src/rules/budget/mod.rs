@@ -8,7 +8,6 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::lost_requests;
 use crate::rules::second_pod::second_pod;
 use squall_manifest_files::change::Change;
 use squall_manifest_files::target::TargetKind;
@@ -104,8 +103,7 @@ fn too_permissive(case: &Case<'_>) -> Option<Finding> {
     let (document, pointer) = (budget.object.document, format!("/spec/{field}"));
     let message =
         format!("{field}: {amount} lets drains of several nodes evict all pods of {} at once", workload.title);
-    let aliases = vec![(lost_requests::RULE, format!("{}/gap", Check::Drain))];
-    let finding = Finding { aliases, ..case.finding_in(document, RULE, &pointer, message, checks) };
+    let finding = case.finding_in(document, RULE, &pointer, message, checks);
     let finding = finding.caused_by("every-eviction").shown_by(symptom).advice_if(workload.has_peers);
     if budget.workloads.len() > 1 || budget.covers_untested {
         let text = "The budget also counts other pods. Give each workload its own budget with maxUnavailable: 1.";

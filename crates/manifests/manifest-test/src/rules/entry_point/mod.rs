@@ -13,10 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     remedy: "Configure the image as its documentation says.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
-    properties: &[
-        Property::Harms(Harm::LastingOutage),
-        Property::Formerly { rule: "volatile-data", cause: Some("data") },
-    ],
+    properties: &[Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });
 

@@ -4,7 +4,7 @@ use squall_application::Outcome;
 use squall_workload::signs;
 
 use crate::check::Check;
-use crate::rule::{Declaration, Property, Rule};
+use crate::rule::{Declaration, Rule};
 use crate::rules::detector::Detector;
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -13,7 +13,6 @@ pub const RULE: Rule = Rule(&Declaration {
     remedy: "Let `subPath` name a key of the ConfigMap or Secret.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
-    properties: &[Property::Formerly { rule: "broken-config", cause: None }],
     ..Declaration::STABLE
 });
 

@@ -10,6 +10,6 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[],
     proof: Proof::Run,
     supersedes: &["surge-room", "stuck", "lost-requests"],
-    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });

@@ -7,7 +7,6 @@ use crate::finding::Finding;
 use crate::rule::{Declaration, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
-use crate::rules::lost_requests;
 use crate::rules::second_pod::second_pod;
 use squall_manifest_model::{Fact, Pin, Setting};
 
@@ -47,14 +46,11 @@ fn replicas(case: &Case<'_>) -> Option<Finding> {
         false => (NODE_CHECKS, "the only pod goes down with its node, and its replacement takes a while"),
     };
     let (symptom, checks) = case.outage(checks)?;
-    let is_of_rollouts = checks.iter().all(|check| !NODE_CHECKS.contains(check));
-    let aliases = checks.iter().filter(|_| is_of_rollouts).map(|check| (lost_requests::RULE, format!("{check}/gap")));
-    let aliases = aliases.collect();
     let finding = match &workload.autoscaler {
         Some(autoscaler) => case.finding_in(autoscaler.document, RULE, autoscaler.min_pointer, message, checks),
         None => case.finding(RULE, "/spec/replicas", message, checks),
     };
-    let finding = Finding { aliases, ..finding }
+    let finding = finding
         .shown_by(symptom)
         .advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
     let role = &workload.profile.role;

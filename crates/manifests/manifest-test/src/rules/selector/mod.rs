@@ -19,7 +19,7 @@ pub const RULE: Rule = Rule(&Declaration {
     checks: &[],
     proof: Proof::Manifests,
     supersedes: &["service-change", "no-rollback", "no-users"],
-    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     overwrites: &["/selector/app"],
     ..Declaration::STABLE
 });

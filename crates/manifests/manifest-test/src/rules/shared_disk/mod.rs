@@ -16,7 +16,6 @@ use crate::rule::{Declaration, Harm, Proof, Property, Rule};
 use crate::rules::case::Case;
 use crate::rules::detector::Detector;
 use crate::rules::surge::stall;
-use crate::rules::{cannot_start, unfinished_work};
 use squall_manifest_model::{Disk, Hang, Model, Object, VolumeKind, Workload};
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -138,8 +137,7 @@ fn possibly_shared_disk(case: &Case<'_>) -> Option<Finding> {
     if let Some((disk, other)) = rival(case) {
         let message =
             format!("{} also uses {}, and only one of the two may be able to start", other.title, describe(disk));
-        let aliases = vec![(cannot_start::RULE, format!("{} {}", workload.container().name, disk.claim))];
-        let finding = Finding { aliases, ..case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new()) };
+        let finding = case.finding(RULE, "/spec/template/spec/volumes", message, Vec::new());
         return Some(finding.caused_by("other-workload").advice_if(true).with_decision(how_to_share(disk), Vec::new()));
     }
     let overlaps = workload.kind == WorkloadKind::Deployment && workload.needs_surge() && !workload.stays_on_one_node();
@@ -177,9 +175,7 @@ fn waiting_jobs(model: &Model) -> Vec<Finding> {
         let document = model.document(job.document);
         let location = document.location(&format!("{}/spec/volumes", pods.pointer));
         let message = format!("its pod may never start, because {} holds {}", other.title, describe(disk));
-        let aliases = pod.containers.iter().map(|it| (unfinished_work::RULE, format!("{} {}", it.name, disk.claim)));
         let finding = Finding {
-            aliases: aliases.collect(),
             assumption: (!disk.is_for_one_pod).then_some("both pods run at once, on different nodes"),
             ..Finding::new(RULE, document.title(), location, message)
         };

@@ -8,12 +8,10 @@ use squall_referee::evidence::Blocker;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::observation::StartFailure;
-use crate::rule::{Declaration, Proof, Property, Rule};
+use crate::rule::{Declaration, Proof, Rule};
 use crate::rules::case::Case;
 use crate::rules::container_edits;
 use crate::rules::detector::Detector;
-use crate::rules::diagnosis::cause_of;
-use crate::rules::never_works::declaration::RULE as NEVER_WORKS;
 use crate::rules::probes::STARTUP_SECONDS;
 
 pub const RULE: Rule = Rule(&Declaration {
@@ -23,7 +21,6 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[Check::SlowStart],
     proof: Proof::PatternAndRun,
-    properties: &[Property::NeverWorksInFormat1],
     overwrites: &["/failureThreshold", "/initialDelaySeconds", "/periodSeconds"],
     example_of: &[Check::SlowStart],
     ..Declaration::STABLE
@@ -85,8 +82,7 @@ fn stated_start(case: &Case<'_>, member: &Member) -> Option<Finding> {
     let ImpatientProbe { kind, pointer, latest, .. } = impatient_probe(case, member, needed)?;
     let message = format!("the {kind} probe kills the container within {latest} s, before it has started");
     let change = case.set(&container_edits::pointer(member, "/startupProbe"), patient_probe(case, &pointer, needed)?);
-    let aliases = vec![(NEVER_WORKS, cause_of(obstacle).to_owned())];
-    let finding = Finding { aliases, ..case.finding(RULE, &pointer, message, Vec::new()) }.fatal();
+    let finding = case.finding(RULE, &pointer, message, Vec::new()).fatal();
     let finding = finding.caused_by(&member.name).with_basis(format!("the start time of {needed} s that you stated"));
     Some(finding.with_fix(vec![change], Symptom::Stall, Some("a pod that hangs while it starts is restarted later")))
 }

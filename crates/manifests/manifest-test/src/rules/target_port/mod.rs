@@ -18,7 +18,7 @@ pub const RULE: Rule = Rule(&Declaration {
     page: include_str!("page.md"),
     checks: &[],
     proof: Proof::Manifests,
-    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage), Property::NeverWorksInFormat1],
+    properties: &[Property::BreaksObject, Property::Harms(Harm::LastingOutage)],
     overwrites: &["/targetPort"],
     ..Declaration::STABLE
 });

@@ -13,7 +13,7 @@ pub const RULE: Rule = Rule(&Declaration {
     remedy: "Define the variable before its use.",
     page: include_str!("page.md"),
     checks: &[Check::Application],
-    properties: &[Property::Harms(Harm::LastingOutage), Property::Formerly { rule: "broken-config", cause: None }],
+    properties: &[Property::Harms(Harm::LastingOutage)],
     ..Declaration::STABLE
 });
 
