@@ -163,6 +163,17 @@ impl Release {
     }
 }
 
+/// These releases wrote the apiservers as a bare list. `cluster up` converts its own kubeconfig, but nothing converts a
+/// copy, or the kubeconfig of a plan for several hosts.
+#[test]
+fn kubeconfig_with_a_bare_list_names_every_apiserver() {
+    for release in [COMMIT_5881AA6, B4FD6EA] {
+        let (scratch, _) = release.unpack();
+        let kubeconfig = Kubeconfig::read(&scratch.path().join(release.dir).join("kubeconfig")).unwrap();
+        assert_eq!(kubeconfig.current().unwrap().endpoints.len(), 3, "{}", release.name);
+    }
+}
+
 #[tokio::test]
 async fn data_from_b4fd6ea_loads_with_its_journal() {
     let _serial = SERIAL.lock().await;
