@@ -9,13 +9,13 @@ use clap::{Parser, Subcommand};
 use futures_util::future::LocalBoxFuture;
 use squall_platform::process::resolve;
 use squall_server::Work;
-use squall_server::flags::{ClientFlags, KubeletFlags, ProcessFlags, RuntimeFlags};
+use squall_server::flags::{ClientFlags, IsolateFlags, KubeletFlags, ProcessFlags, RuntimeFlags};
 use tokio_util::sync::CancellationToken;
 
 use crate::agent::run_agent;
 use crate::catalog::Catalog;
 use crate::multi_node::run_multi_node;
-use crate::runtime::{SandboxFeature, check_sandbox, run_client};
+use crate::runtime::{SandboxFeature, check_sandbox, run_client, run_isolated, run_proxy};
 use crate::runtime_process::run_runtime;
 
 const EXAMPLE: &str = r#""ctl cluster up" starts all processes of a cluster. To start this one by hand, run
@@ -64,6 +64,12 @@ enum Role {
     /// Run a program as a confined client of a cluster
     #[command(hide = true)]
     Client(ClientFlags),
+    /// Execute a program in a network from which it reaches only a cluster
+    #[command(hide = true)]
+    Isolate(IsolateFlags),
+    /// Connect such a network to the cluster (started by "isolate")
+    #[command(hide = true)]
+    Proxy(IsolateFlags),
     /// Run the sandbox supervisor for the runtime connected to standard input
     #[command(hide = true)]
     Supervisor,
@@ -84,6 +90,8 @@ pub fn main() -> ExitCode {
             exit_code(squall_sandbox::remove_dir_all(&dir).with_context(|| format!("removing {}", dir.display())))
         }
         Role::Client(flags) => run_client(&flags).map_or_else(|error| exit_code(Err(error)), ExitCode::from),
+        Role::Isolate(flags) => exit_code(run_isolated(&flags)),
+        Role::Proxy(flags) => exit_code(run_proxy(&flags)),
         Role::Supervisor => exit_code(squall_sandbox::run_supervisor()),
         Role::Enter => exit_code(squall_sandbox::enter()),
     }
@@ -96,9 +104,13 @@ pub fn simulated() -> LocalBoxFuture<'static, u8> {
         Role::Agent { agent, .. } => run_kubelet(agent, stopping),
         Role::Runtime { runtime, .. } => run_runtime(runtime, stopping),
         Role::CheckImages { file } => Box::pin(async move { Catalog::load(Some(&resolve(file))).map(drop) }),
-        Role::CheckSandbox { .. } | Role::RemoveFiles { .. } | Role::Client(_) | Role::Supervisor | Role::Enter => {
-            Box::pin(async { bail!("the sandbox cannot run in a simulation") })
-        }
+        Role::CheckSandbox { .. }
+        | Role::RemoveFiles { .. }
+        | Role::Client(_)
+        | Role::Isolate(_)
+        | Role::Proxy(_)
+        | Role::Supervisor
+        | Role::Enter => Box::pin(async { bail!("the sandbox cannot run in a simulation") }),
     })
 }
 

@@ -17,6 +17,7 @@ use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
+use squall_server::flags::Ipv4Net;
 use squall_server::ports;
 
 /// The port of every apiserver. [`ports`] maps it to a substitute if another program has it.
@@ -115,6 +116,12 @@ impl Network {
         (0..usize::from(SHARED_LAST_BYTE - 1)).find(|index| self.apiserver_ip(*index) == address)
     }
 
+    /// Returns all address ranges of the cluster.
+    pub fn ranges(self) -> Vec<Ipv4Net> {
+        let range = |second, prefix_len| Ipv4Net::new_assert(Ipv4Addr::new(127, second, 0, 0), prefix_len);
+        [range(self.0, 16)].into_iter().chain(self.is_wide().then(|| range(self.first_wide_byte(), 11))).collect()
+    }
+
     /// Returns the address range of services.
     pub fn services(self) -> String {
         format!("127.{}.0.0/20", self.0)
@@ -142,8 +149,12 @@ impl Network {
         if nodes <= MAX_NODES {
             return [self.0.into(), FIRST_NODE + index];
         }
-        let slot = (self.0 - NETWORKS.start) / WIDE_INTERVAL;
-        [usize::from(FIRST_WIDE + slot * WIDE_DISTANCE) + index / 256, index % 256]
+        [usize::from(self.first_wide_byte()) + index / 256, index % 256]
+    }
+
+    /// Returns the second byte of the first address in the extra range of a wide network.
+    const fn first_wide_byte(self) -> u8 {
+        FIRST_WIDE + (self.0 - NETWORKS.start) / WIDE_INTERVAL * WIDE_DISTANCE
     }
 }
 
@@ -196,6 +207,18 @@ mod tests {
         assert_eq!(ends(&wide[0]), ["127.128.0.0/24", "127.159.63.0/24"]);
         assert_eq!(ends(&wide[3]), ["127.224.0.0/24", "127.255.63.0/24"]);
         assert_eq!(wide.len(), 4);
+    }
+
+    #[test]
+    fn ranges_have_the_nodes_of_only_their_own_cluster() {
+        for network in Network::all() {
+            let nodes = if network.is_wide() { MAX_MULTI_NODES } else { MAX_NODES };
+            for address in [network.kubernetes_service(), network.node_address(nodes - 1, nodes)] {
+                let address: Ipv4Addr = address.parse().unwrap();
+                let owners = Network::all().filter(|it| it.ranges().iter().any(|range| range.contains(&address)));
+                assert_eq!(Vec::from_iter(owners), [network]);
+            }
+        }
     }
 
     #[test]

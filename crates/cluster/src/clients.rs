@@ -14,6 +14,7 @@ use rustix::process::Signal;
 use squall_client::{ClusterEntry, Kubeconfig};
 use squall_platform::bridge::Bridge;
 use squall_platform::sim::Process;
+use squall_server::flags::SandboxFlags;
 
 use crate::backend::{ClientHandle, ClientSpec};
 use crate::cluster::Cluster;
@@ -24,6 +25,16 @@ use crate::process::ProcessState;
 
 /// The variable that holds Squall's own commands to the cluster of their run. It has the path of their kubeconfig.
 pub const RUN_KUBECONFIG: &str = "SQUALL_RUN_KUBECONFIG";
+
+/// The advice for a program that has failed while it could reach only its cluster.
+const ISOLATION_HINT: &str = "the program can reach only its cluster. If it downloads packages as it starts, first run \
+    \"go mod download\", \"cargo fetch\" or the like. If it needs other servers, add --allow-network";
+
+/// Returns what to add to the failure of a program that has run with these flags.
+#[must_use]
+pub fn isolation_hint(sandbox: SandboxFlags) -> Option<&'static str> {
+    sandbox.isolates_network().then_some(ISOLATION_HINT)
+}
 
 /// A running or exited client command. Dropping this kills the command.
 pub struct ClientProcess {
@@ -36,7 +47,7 @@ pub struct ClientProcess {
 }
 
 /// How to start a command.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct ClientCommand {
     /// The program to run, or `None` for `ctl`. A simulation can run only `ctl`.
     pub program: Option<PathBuf>,
@@ -50,6 +61,8 @@ pub struct ClientCommand {
     pub folder: PathBuf,
     /// The name of the output file in the cluster's `logs` directory.
     pub log: String,
+    /// By default, a program can reach only this cluster, which needs Linux namespaces.
+    pub sandbox: SandboxFlags,
 }
 
 impl ClientCommand {
@@ -150,6 +163,7 @@ impl Cluster {
         let handle = self.backend.start_client(ClientSpec {
             program: command.program.as_deref(),
             args: command.arguments(kubeconfig),
+            network: command.sandbox.isolates_network().then(|| self.dir.network().ranges()),
             env: env.chain(own).collect(),
             kubeconfig,
             home: run.join(format!("{}.home", command.log)),

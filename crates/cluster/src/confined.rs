@@ -3,7 +3,7 @@
 
 use anyhow::Context;
 use squall_platform::bridge::Bridge;
-use squall_server::flags::ClientFlags;
+use squall_server::flags::{ClientFlags, IsolateFlags};
 use squall_watchdog::Guarded;
 
 use crate::backend::ClientHandle;
@@ -25,5 +25,12 @@ impl Cluster {
         // `kubelet-sim client` ends the tree of its program itself.
         let handle = ClientHandle::spawn(command, Guarded::Tool, open_log(&output)?)?;
         Ok(ClientProcess { handle, output, is_confined: true, bridge })
+    }
+
+    /// Checks that this machine can give the program of a [`ClientCommand`](crate::ClientCommand) a network of its own.
+    pub fn check_network_isolation(&self) -> anyhow::Result<()> {
+        let flags = IsolateFlags { network: self.dir.network().ranges(), args: Vec::new() };
+        let log = open_log(&self.dir().join("logs/sandbox.log"))?;
+        ClientHandle::spawn_isolated(Programs::find()?.isolate(&flags)?, log).map(drop)
     }
 }

@@ -76,9 +76,9 @@ mod usage;
 
 #[doc(hidden)]
 pub use by_hand::write_certificates;
-#[doc(hidden)]
-pub use clients::RUN_KUBECONFIG;
 pub use clients::{Account, ClientCommand, ClientProcess, Guest};
+#[doc(hidden)]
+pub use clients::{RUN_KUBECONFIG, isolation_hint};
 pub use cluster::{Cluster, Failed};
 pub use command::LOSSES;
 pub use creation::{PodFiles, REAL_IMAGES_CATALOG, check_images, delete_remains, has_remains};
@@ -103,5 +103,5 @@ pub use ready::{wait_until_ready, wait_until_usable};
 #[doc(hidden)]
 pub use reservation::{Created, remove_unused_records};
 pub use snapshots::snapshot_summary;
-pub use squall_server::flags::{Part, ProcessImages, Recovery, SnapshotSummary, TimingProfile};
+pub use squall_server::flags::{Part, ProcessImages, Recovery, SandboxFlags, SnapshotSummary, TimingProfile};
 pub use usage::{ThreadTime, Usage};

@@ -1,8 +1,8 @@
 //! Keeps a user's program, such as a controller, away from the user's other clusters.
 //!
-//! The program keeps the user's files and network, so that it can be built as it starts. It loses every default that
-//! leads to a cluster: the home directory, and the variables that name a server or a kubeconfig. A path that is written
-//! into the program itself is out of reach here.
+//! The program keeps the user's files, so that it can be built as it starts. It loses every default that leads to a
+//! cluster: the home directory, and the variables that name a server or a kubeconfig. It therefore finds its own
+//! cluster, and these checks are the only protection if the user has turned off the isolation of its network.
 
 use std::collections::BTreeMap;
 use std::ffi::OsString;

@@ -9,6 +9,7 @@ use std::process::{Command, Stdio};
 use std::sync::OnceLock;
 
 use anyhow::{Context, bail};
+use squall_server::flags::IsolateFlags;
 
 /// The separate binaries that every cluster needs.
 const REQUIRED_BINARIES: [&str; 3] = ["apiserver", "kubelet-sim", "controller-manager"];
@@ -85,6 +86,13 @@ impl Programs {
             }
         };
         command.stdin(empty_stdin()?);
+        Ok(command)
+    }
+
+    /// Returns a command that executes a program in a network of its own. Further arguments go to that program.
+    pub(crate) fn isolate(&self, flags: &IsolateFlags) -> anyhow::Result<Command> {
+        let mut command = self.command("kubelet-sim")?;
+        command.arg("isolate").args(flags.to_args());
         Ok(command)
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use squall_api::duration;
-use squall_cluster::Part;
+use squall_cluster::{Part, SandboxFlags};
 use squall_ctl_core::cli::Shard;
 use squall_ctl_core::cli::StatusOutput;
 use squall_explore::Plan;
@@ -93,6 +93,8 @@ pub struct ExploreArgs {
     /// Write the result as JUnit XML
     #[arg(long, value_name = "FILE")]
     pub junit: Option<PathBuf>,
+    #[command(flatten)]
+    pub sandbox: SandboxFlags,
 }
 
 #[derive(Debug, Args)]

@@ -67,7 +67,10 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
     };
     if args.new {
         write(Path::new(CONFIG_FILE), &interruption.run(Box::pin(explore::describe(&config, &options))).await??)?;
-        line(&format!("{} explore {CONFIG_FILE}{}", own_name(), if args.builtin { " --builtin" } else { "" }));
+        let flags = args.sandbox.to_args().switch("builtin", args.builtin);
+        line(&flags.into_iter().fold(format!("{} explore {CONFIG_FILE}", own_name()), |command, flag| {
+            format!("{command} {}", flag.display())
+        }));
         return Ok(());
     }
     let interrupted = async {
@@ -118,6 +121,7 @@ fn load_config(global: &Global, args: &ExploreArgs) -> Result<Project, Failure> 
     config.dir = std::path::absolute(dir).map_err(Failure::error)?;
     config.namespace = global.namespace.clone().unwrap_or(config.namespace);
     config.service_account = args.service_account.clone().or(config.service_account);
+    config.sandbox = args.sandbox;
     config.without.extend(&args.without);
     config.ignore.extend(args.ignore.iter().cloned());
     (config.settle_time, config.idle_timeout) =
@@ -176,6 +180,7 @@ fn reproduce_command(global: &Global, args: &ExploreArgs) -> ReproduceCommand {
     argv.extend(
         args.program.iter().filter(|_| !has_flags).cloned().chain(args.builtin.then(|| "--builtin".to_owned())),
     );
+    argv.extend(args.sandbox.to_args().into_iter().map(|flag| flag.to_string_lossy().into_owned()));
     let mut add =
         |flag: &str, values: Vec<String>| argv.extend(values.into_iter().flat_map(|it| [flag.to_owned(), it]));
     add("-n", global.namespace.iter().cloned().collect());

@@ -46,7 +46,7 @@ use process::LazySupervisor;
 use program_log::ProgramLog;
 use service::RuntimeService;
 
-pub use process::{SandboxFeature, check_sandbox, run_client};
+pub use process::{SandboxFeature, check_sandbox, run_client, run_isolated, run_proxy};
 pub use service::InProcessRuntime;
 pub(crate) use service::SharedProxy;
 pub use simulated::command::SIMULATED_NOTICE;

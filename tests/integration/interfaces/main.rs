@@ -13,6 +13,7 @@ mod envtest;
 mod expressions;
 mod image_sources;
 mod image_trees;
+mod isolated_programs;
 mod kubectl;
 mod kubectl_flags;
 mod large_input;

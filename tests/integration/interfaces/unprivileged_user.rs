@@ -43,7 +43,7 @@ pub fn unprivileged_ctl(scratch: &Scratch) -> Ctl {
 }
 
 /// Returns whether the user of [`unprivileged_ctl`] can create the namespaces of a sandbox.
-fn can_create_namespaces() -> bool {
+pub fn can_create_namespaces() -> bool {
     let mut unshare = Command::new("unshare");
     unshare.args(["-Urnmpf", "--mount-proc", "true"]).current_dir("/");
     if rustix::process::geteuid().is_root() {

@@ -30,7 +30,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("crates/data-plane/image/src/tar_reader.rs", "read_to_end", "the reader is a `Take`"),
     ("crates/data-plane/sandbox/src/linux/host.rs", "read_to_string", "fixed paths in /proc"),
     ("crates/data-plane/sandbox/src/linux/host_ids.rs", ".output()", "a short message of newuidmap or newgidmap"),
-    ("crates/data-plane/sandbox/src/linux/host_ids.rs", "read_to_string", "fixed paths in /etc"),
+    ("crates/data-plane/sandbox/src/linux/host_ids.rs", "read_to_string", "fixed paths in /etc and /proc"),
     ("crates/data-plane/sandbox/src/linux/root/build.rs", "read_to_string", "a fixed path in /proc"),
     ("crates/data-plane/sandbox/src/linux/root/mounts.rs", "read_to_end", "a fixed path in /proc"),
     ("crates/data-plane/sandbox/src/linux/supervisor.rs", "read_to_string", "a fixed path in /proc"),

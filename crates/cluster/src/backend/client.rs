@@ -2,26 +2,31 @@
 
 use std::ffi::OsString;
 use std::fs::File;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::time::Duration;
 
-use anyhow::Context;
+use anyhow::{Context, ensure};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, WaitIdStatus, waitid};
 use squall_platform::sim::{self, Exit, State};
+use squall_server::flags::Ipv4Net;
 use squall_watchdog::{Guarded, Watchdog};
 
 use crate::process::{ProcessId, ProcessState};
-use crate::programs::empty_stdin;
 
 /// How often to check whether a real process has exited.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
+/// The longest error that `kubelet-sim isolate` can report.
+const MAX_ERROR_BYTES: u64 = 16 << 10;
 
 /// What a client process runs.
 pub struct ClientSpec<'a> {
     /// The program, or `None` for the CLI.
     pub program: Option<&'a Path>,
     pub args: Vec<String>,
+    /// The only addresses that the program can reach, or `None` if it has the network of the host.
+    pub network: Option<Vec<Ipv4Net>>,
     pub env: Vec<(String, OsString)>,
     pub kubeconfig: &'a Path,
     /// The home directory to create for a program.
@@ -53,10 +58,21 @@ impl ClientHandle {
     /// Starts a real process, which writes both of its outputs to `log`.
     pub fn spawn(mut command: Command, guarded: Guarded, log: File) -> anyhow::Result<Self> {
         let mut watchdog = Watchdog::start(guarded).context("starting a watchdog")?;
-        watchdog.prepare(command.stdin(empty_stdin()?).stdout(log.try_clone()?).stderr(log));
+        watchdog.prepare(command.stdout(log.try_clone()?).stderr(log));
         let child = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
         watchdog.watch(child.id());
         Ok(Self::System { id: ProcessId::of(child.id())?, child, watchdog: Some(watchdog) })
+    }
+
+    /// Like [`Self::spawn`], for `kubelet-sim isolate`. Returns once that process has become the user's program.
+    pub fn spawn_isolated(mut command: Command, log: File) -> anyhow::Result<Self> {
+        let (errors, writer) = std::io::pipe().context("opening a pipe")?;
+        command.stdin(writer);
+        let handle = Self::spawn(command, Guarded::Program, log)?;
+        let mut error = String::new();
+        errors.take(MAX_ERROR_BYTES).read_to_string(&mut error).context("waiting for the sandbox")?;
+        ensure!(error.is_empty(), error);
+        Ok(handle)
     }
 
     pub fn state(&self) -> ProcessState {

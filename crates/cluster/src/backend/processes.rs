@@ -1,5 +1,6 @@
 //! The backend whose members are processes of the operating system.
 
+use std::ffi::OsString;
 use std::fs::File;
 use std::io::Read;
 use std::os::fd::AsRawFd;
@@ -10,7 +11,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use jiff::Timestamp;
 use rustix::process::Signal;
-use squall_server::flags::RuntimeFlags;
+use squall_server::flags::{IsolateFlags, RuntimeFlags};
 use squall_watchdog::Guarded;
 
 use super::{Backend, ClientHandle, ClientSpec};
@@ -20,6 +21,7 @@ use crate::member::{LINKS, MemberName, Role};
 use crate::multi_node;
 use crate::process::{Lifetime, ProcessState};
 use crate::program_environment;
+use crate::programs::empty_stdin;
 use crate::reservation::{Registry, Reservation, check_not_held_by_others};
 use crate::signals::Signals;
 use crate::usage::Usage;
@@ -145,19 +147,26 @@ impl Backend for Processes {
     }
 
     fn start_client(&self, spec: ClientSpec<'_>) -> anyhow::Result<ClientHandle> {
-        let (mut program, guarded) = match spec.program {
-            Some(path) => {
-                let mut program = Command::new(path);
-                program.env_clear().envs(program_environment::prepare(&spec.home, spec.kubeconfig)?);
-                // Java clients assume RSA keys by default.
-                program.env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC");
-                (program, Guarded::Program)
+        let mut command = match (spec.program, &spec.network) {
+            (None, _) => self.launcher.programs.command("ctl")?,
+            (Some(path), None) => Command::new(path),
+            (Some(path), Some(network)) => {
+                let flags = IsolateFlags { network: network.clone(), args: vec![OsString::from(path)] };
+                self.launcher.programs.isolate(&flags)?
             }
-            None => (self.launcher.programs.command("ctl")?, Guarded::Tool),
         };
+        if spec.program.is_some() {
+            command.env_clear().envs(program_environment::prepare(&spec.home, spec.kubeconfig)?);
+            // Java clients assume RSA keys by default.
+            command.env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC").stdin(empty_stdin()?);
+        }
         std::fs::create_dir_all(&spec.temp_dir).with_context(|| format!("creating {}", spec.temp_dir.display()))?;
-        program.env("TMPDIR", spec.temp_dir).envs(spec.env).args(spec.args).current_dir(spec.dir);
-        ClientHandle::spawn(program, guarded, spec.log)
+        command.env("TMPDIR", spec.temp_dir).envs(spec.env).args(spec.args).current_dir(spec.dir);
+        match (spec.program, spec.network) {
+            (None, _) => ClientHandle::spawn(command, Guarded::Tool, spec.log),
+            (Some(_), None) => ClientHandle::spawn(command, Guarded::Program, spec.log),
+            (Some(_), Some(_)) => ClientHandle::spawn_isolated(command, spec.log),
+        }
     }
 
     fn must_stop_members(&self) -> bool {

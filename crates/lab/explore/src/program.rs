@@ -27,7 +27,7 @@ const LOG_TAIL_LINES: usize = 20;
 /// The maximum number of characters shown of a log line.
 const MAX_LINE_CHARS: usize = 300;
 
-/// The error of a controller that exited because one of its ports was in use.
+/// The error of a run in which the controller needs a port that another copy of it may have.
 #[derive(Debug)]
 pub struct PortConflict;
 
@@ -96,7 +96,8 @@ impl<'a> Program<'a> {
             words.iter_mut().chain(environment.values_mut()).for_each(|text| *text = endpoint.expand(text));
             environment.entry("TMPDIR".to_owned()).or_insert_with(|| endpoint.temp_dir.display().to_string());
         }
-        let command = ClientCommand { program, words, slot: 0, account: None, folder: dir, log };
+        let command =
+            ClientCommand { program, words, slot: 0, account: None, folder: dir, log, sandbox: self.project.sandbox };
         let group = if self.project.account().is_some() { "system:serviceaccounts" } else { "system:masters" };
         let guest = Guest {
             user: self.project.user(),
@@ -128,7 +129,10 @@ impl<'a> Program<'a> {
     /// Returns whether the controller has exited, and its log shows the operating system's error for a port in use.
     pub fn has_port_conflict(&self) -> bool {
         let tail = self.processes.last().and_then(|process| process.tail(LOG_CONTEXT_BYTES * 16).ok());
-        self.exits > 0 && tail.is_some_and(|tail| tail.to_lowercase().contains("address already in use"))
+        // In a network of its own, the controller shares no port with its other copies.
+        !self.project.sandbox.isolates_network()
+            && self.exits > 0
+            && tail.is_some_and(|tail| tail.to_lowercase().contains("address already in use"))
     }
 
     /// Returns whether the controller has exited and its restart delay has elapsed.

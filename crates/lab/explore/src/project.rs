@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_api::{duration, manifest};
-use squall_cluster::{Part, refuse_other_clusters};
+use squall_cluster::{Part, SandboxFlags, refuse_other_clusters};
 use squall_lab::scenario::{Expression, command_line};
 
 #[cfg(test)]
@@ -90,6 +90,9 @@ pub struct Project {
     /// The numbers of the steps to run, or `None` for all steps.
     #[serde(skip)]
     pub only: Option<Vec<usize>>,
+    /// Whether the controller keeps the network of the host. Only the command line can allow that.
+    #[serde(skip)]
+    pub sandbox: SandboxFlags,
 }
 
 /// A user action.
@@ -156,6 +159,7 @@ impl Default for Project {
             served_webhooks: None,
             dir: PathBuf::from("."),
             only: None,
+            sandbox: SandboxFlags::default(),
         }
     }
 }
@@ -244,6 +248,12 @@ impl Project {
     /// Returns the controller's webhook port, or `None` if each instance is given its own port.
     pub(super) fn fixed_webhook_port(&self) -> Option<u16> {
         (!self.uses(PORT_VARIABLE)).then(|| self.webhook_port.map_or(DEFAULT_WEBHOOK_PORT, NonZeroU16::get))
+    }
+
+    /// Returns the advice for a controller that may have failed because it cannot reach other servers.
+    pub(super) fn isolation_hint(&self) -> String {
+        let hint = squall_cluster::isolation_hint(self.sandbox).filter(|_| !self.run.is_empty());
+        hint.map(|hint| format!("\nhint: {hint}")).unwrap_or_default()
     }
 
     /// Returns the controller's name for messages.

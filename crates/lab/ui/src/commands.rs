@@ -71,7 +71,7 @@ impl Commands {
         let dir = if place == Place::Lesson { self.lesson_dir.path() } else { Path::new(".") };
         let log = format!("ui-{}.log", Uuid::new_v4().simple());
         let output = cluster.dir().join("logs").join(&log);
-        let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir.to_owned(), log };
+        let command = ClientCommand { words: args, folder: dir.to_owned(), log, ..ClientCommand::default() };
         let process = cluster.start_client(&command)?;
         self.count += 1;
         let command = Command { id: self.count, line, output: String::new(), code: None };

@@ -5,7 +5,7 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use squall_cluster::{Recovery, TimingProfile};
+use squall_cluster::{Recovery, SandboxFlags, TimingProfile};
 use squall_lab::help::{examples, examples_below};
 use squall_lab::runner::Backend;
 pub use squall_lab::series::Shard;
@@ -232,6 +232,8 @@ pub struct ChaosRunArgs {
     /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
+    #[command(flatten)]
+    pub sandbox: SandboxFlags,
 }
 
 /// The files to write after the last run.

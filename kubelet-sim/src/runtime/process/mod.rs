@@ -52,7 +52,7 @@ use super::log::Log;
 use super::usage::Meter;
 use crate::catalog::StopSignal;
 pub use account::InvalidUser;
-pub use client::run_client;
+pub use client::{run_client, run_isolated, run_proxy};
 use confinement::Confinement;
 use console::{Console, Streams};
 use launch_plan::LaunchPlan;

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use squall_image::{Image, PullPolicy};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
-use squall_server::flags::{ClientFlags, ProcessImages};
+use squall_server::flags::{ClientFlags, IsolateFlags, ProcessImages};
 use tokio::sync::{mpsc, watch};
 
 use crate::runtime::control::{Control, Exit};
@@ -46,6 +46,13 @@ pub fn run_client(_: &ClientFlags) -> anyhow::Result<u8> {
     squall_platform::linux::require("running a program as a client")?;
     Ok(0)
 }
+
+/// Fails, because there is no sandbox.
+pub fn run_isolated(_: &IsolateFlags) -> anyhow::Result<()> {
+    Ok(squall_platform::linux::require("isolating the network of a program")?)
+}
+
+pub use run_isolated as run_proxy;
 
 pub fn start(supervisors: &LazySupervisor, _: &ProcessSpec) -> io::Result<RunningProcess> {
     match *supervisors {}

@@ -25,7 +25,7 @@ use super::confinement::Confinement;
 use super::console::Streams;
 use crate::runtime::control::KILLED_EXIT_CODE;
 use crate::runtime::network::Network;
-use crate::runtime::process::net_proxy::NetProxy;
+use crate::runtime::process::net_proxy::{NetProxy, Owner};
 
 /// Starts the supervisor of this process on demand.
 pub struct LazySupervisor {
@@ -236,7 +236,8 @@ impl Supervisor {
             )?;
             Ok(sockets.into())
         };
-        Ok(Sandbox { net_proxy: NetProxy::open(network, address, sockets, Arc::new(opener))?, namespaces })
+        let owner = Owner::Pod(Box::new(network));
+        Ok(Sandbox { net_proxy: NetProxy::open(owner, address, sockets, Arc::new(opener))?, namespaces })
     }
 
     /// Starts a program. If `target` is given, the program joins the PID namespace of that process.

@@ -65,7 +65,7 @@ fn launch_program(launch: &Launch, fds: Vec<OwnedFd>, launch_socket: &UnixStream
 
 /// Makes sure that the program ignores none of the usual stop signals. `nohup`, and `&` in a script, start Squall with
 /// some of them ignored. `exec` keeps a signal ignored, but restores the default action of one that has a handler.
-fn reset_signals() -> io::Result<()> {
+pub(crate) fn reset_signals() -> io::Result<()> {
     [Signal::HUP, Signal::INT, Signal::QUIT, Signal::ABORT, Signal::USR1, Signal::USR2, Signal::TERM, Signal::WINCH]
         .into_iter()
         .try_for_each(|signal| signal_hook::flag::register(signal.as_raw(), Arc::default()).map(drop))

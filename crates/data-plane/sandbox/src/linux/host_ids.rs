@@ -81,6 +81,28 @@ pub fn map_own_ids(pid: u32) -> io::Result<()> {
     fs::write(format!("/proc/{pid}/gid_map"), format!("0 {} 1", getegid().as_raw()))
 }
 
+/// Maps IDs to themselves in the new user namespace of a process. Root maps all IDs, and so keeps its access to the
+/// files of other users. Any other user may map only their own.
+pub fn keep_ids(pid: u32) -> io::Result<()> {
+    for (kind, own) in [("uid", geteuid().as_raw()), ("gid", getegid().as_raw())] {
+        let path = format!("/proc/{pid}/{kind}_map");
+        if fs::write(&path, identity_map(&fs::read_to_string(format!("/proc/self/{kind}_map"))?)).is_err() {
+            fs::write(format!("/proc/{pid}/setgroups"), "deny")?;
+            fs::write(&path, format!("{own} {own} 1"))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the map that keeps all IDs of a user namespace with the map `own`.
+fn identity_map(own: &str) -> String {
+    let lines = own.lines().filter_map(|line| {
+        let [first, _, count] = line.split_whitespace().collect::<Vec<_>>()[..] else { return None };
+        Some(format!("{first} {first} {count}\n"))
+    });
+    lines.collect()
+}
+
 /// Returns the start of the first large enough range that `/etc/subuid` grants to one of `names`.
 fn first_id(text: &str, names: &[&str]) -> Option<u32> {
     ranges(text)

@@ -9,6 +9,8 @@
 //! container's root file system (see `root`), or applies [`landlock`](mod@crate::landlock) if namespaces are
 //! unavailable. It then drops its `privileges` and installs the `seccomp` filter. `host_ids` and `id_map` decide which
 //! users a container has.
+//!
+//! [`network_only`] gives a program the network of a sandbox, and leaves everything else as it is.
 
 mod enter;
 mod helper;
@@ -18,6 +20,7 @@ mod id_map;
 pub mod landlock;
 pub mod namespaces;
 pub mod netlink;
+pub mod network_only;
 mod privileges;
 mod root;
 mod seccomp;

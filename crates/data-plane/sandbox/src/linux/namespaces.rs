@@ -11,7 +11,7 @@ use rustix::mount::{MountPropagationFlags, mount_change};
 use rustix::thread::{LinkNameSpaceType, UnshareFlags, move_into_link_name_space};
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 
-use super::netlink;
+use super::netlink::{self, Route};
 use super::wire::{MAX_FDS, Network, SandboxSpec};
 
 /// The address of the relay, a listener inside the sandbox. The runtime redirects all outgoing TCP connections to it,
@@ -31,18 +31,28 @@ const PACKET_QUEUE_BYTES: usize = 4 << 20;
 pub(crate) fn create(spec: &SandboxSpec) -> anyhow::Result<Vec<OwnedFd>> {
     let mut fds = enter_new(Network::Sandbox)?;
     rustix::system::sethostname(spec.host_name.as_bytes()).context("setting the host name")?;
+    // Let programs listen on ports below 1024, as containerd does.
+    set_sysctl("net.ipv4.ip_unprivileged_port_start", "0")?;
+    configure_network(spec.address, &[Route::DEFAULT])?;
+    spec.node_address.into_iter().try_for_each(allow_binding)?;
+    spec.sysctls.iter().try_for_each(|(name, value)| set_sysctl(name, value))?;
+    fds.extend(proxy_sockets()?);
+    Ok(fds)
+}
+
+/// Gives this thread's new network namespace an address, and lets the packets for `routes` leave it.
+pub(crate) fn configure_network(address: Ipv4Addr, routes: &[Route]) -> anyhow::Result<()> {
     if fs::exists("/proc/sys/net/ipv6")? {
         set_sysctl("net.ipv6.conf.default.disable_ipv6", "1")?;
     }
     set_sysctl("net.ipv4.conf.all.route_localnet", "1")?;
-    // Let programs listen on ports below 1024, as containerd does.
-    set_sysctl("net.ipv4.ip_unprivileged_port_start", "0")?;
-    netlink::configure_network(spec.address, *RELAY.ip()).context("configuring the network")?;
-    spec.node_address.into_iter().try_for_each(allow_binding)?;
-    spec.sysctls.iter().try_for_each(|(name, value)| set_sysctl(name, value))?;
-    fds.extend(sockets().context("opening the sandbox's sockets")?.map(OwnedFd::from));
-    fds.push(netlink::open_sock_diag()?);
-    Ok(fds)
+    netlink::configure_network(address, *RELAY.ip(), routes).context("configuring the network")
+}
+
+/// Opens the sockets with which a proxy serves this thread's network namespace, in the order that [`create`] describes.
+pub(crate) fn proxy_sockets() -> anyhow::Result<[OwnedFd; 4]> {
+    let [outgoing, incoming, relay] = sockets().context("opening the sandbox's sockets")?.map(OwnedFd::from);
+    Ok([outgoing, incoming, relay, netlink::open_sock_diag()?])
 }
 
 /// Moves this thread into a new sandbox, and returns its namespaces. Its network has only a loopback device, so a

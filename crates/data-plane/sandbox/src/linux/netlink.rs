@@ -52,10 +52,24 @@ impl Transport {
     }
 }
 
+/// A range of addresses that the programs in a sandbox can send to.
+#[derive(Debug, Clone, Copy)]
+pub struct Route {
+    /// The first address.
+    pub network: Ipv4Addr,
+    /// The number of leading bits that the addresses share.
+    pub prefix_len: u8,
+}
+
+impl Route {
+    /// The route to all addresses.
+    pub(crate) const DEFAULT: Self = Self { network: Ipv4Addr::UNSPECIFIED, prefix_len: 0 };
+}
+
 /// Configures this thread's network namespace. Assigns the address of the pod and the address of the relay (the
-/// listener for outgoing connections), and routes all other traffic to an unused veth peer. Only `127.0.0.0/16` stays
+/// listener for outgoing connections), and sends the traffic for `routes` to an unused veth peer. Only `127.0.0.0/16` stays
 /// local, because the rest of the loopback range holds cluster addresses.
-pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
+pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr, routes: &[Route]) -> io::Result<()> {
     let socket = open(None)?;
     let request = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
     let peer = attribute(1, &device(PEER_DEVICE, "node"));
@@ -68,9 +82,12 @@ pub(crate) fn configure_network(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()
     for (index, local, prefix) in [(LOOPBACK, Ipv4Addr::LOCALHOST, 16), (LOOPBACK, relay, 32), (POD_DEVICE, pod, 32)] {
         request(NEW_ADDRESS, CREATE, address(index, local, prefix))?;
     }
-    // The default route: main table, link scope, through the pod's device, with the pod's address as the source.
-    let route = vec![IPV4, 0, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
-    request(NEW_ROUTE, CREATE, [route, attribute(4, &POD_DEVICE.to_ne_bytes()), attribute(7, &pod.octets())].concat())
+    routes.iter().try_for_each(|Route { network, prefix_len }| {
+        // Main table, link scope, through the pod's device, with the pod's address as the source.
+        let route = vec![IPV4, *prefix_len, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
+        let (device, source) = (attribute(4, &POD_DEVICE.to_ne_bytes()), attribute(7, &pod.octets()));
+        request(NEW_ROUTE, CREATE, [route, attribute(1, &network.octets()), device, source].concat())
+    })
 }
 
 /// Brings up the loopback device of this thread's network namespace.

@@ -1,9 +1,11 @@
 //! The flags for running a user's program, such as a deploy script, as a confined client of a cluster.
 
+use std::ffi::OsString;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::Args;
+use ipnet::Ipv4Net;
 
 use crate::flags::arg_list::ArgList;
 
@@ -45,12 +47,31 @@ pub struct ClientAccess {
     /// Pass this environment variable to the program
     #[arg(long, value_name = "NAME")]
     pub allow_env: Vec<String>,
+    /// Which parts of the sandbox are turned off.
+    #[command(flatten)]
+    pub sandbox: SandboxFlags,
+}
+
+/// The flags that turn off parts of the sandbox of a user's program.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args)]
+pub struct SandboxFlags {
     /// Let the program reach everything that this machine can, including your real clusters
     #[arg(long)]
     pub allow_network: bool,
     /// Run the program with all your rights, on a machine that allows no namespaces
     #[arg(long)]
     pub no_sandbox: bool,
+}
+
+/// The flags of `kubelet-sim isolate`, which confines only the network of a program.
+#[derive(Debug, Clone, PartialEq, Eq, Args)]
+pub struct IsolateFlags {
+    /// Address range of the cluster
+    #[arg(long, value_name = "CIDR")]
+    pub network: Vec<Ipv4Net>,
+    /// Program and its arguments [default: only check that the sandbox works]
+    #[arg(last = true)]
+    pub args: Vec<OsString>,
 }
 
 impl ClientFlags {
@@ -77,12 +98,33 @@ impl ClientAccess {
     /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> ArgList {
-        let Self { allow_path, allow_env, allow_network, no_sandbox } = self;
-        ArgList::default()
-            .repeated("allow-path", allow_path)
-            .repeated("allow-env", allow_env)
-            .switch("allow-network", *allow_network)
-            .switch("no-sandbox", *no_sandbox)
+        let Self { allow_path, allow_env, sandbox } = self;
+        ArgList::default().repeated("allow-path", allow_path).repeated("allow-env", allow_env).and(sandbox.to_args())
+    }
+}
+
+impl SandboxFlags {
+    /// Returns whether the program has a network of its own, from which it reaches only its cluster.
+    #[must_use]
+    pub const fn isolates_network(self) -> bool {
+        !self.allow_network && !self.no_sandbox
+    }
+
+    /// Converts the flags to command-line arguments.
+    #[must_use]
+    pub fn to_args(self) -> ArgList {
+        let Self { allow_network, no_sandbox } = self;
+        ArgList::default().switch("allow-network", allow_network).switch("no-sandbox", no_sandbox)
+    }
+}
+
+impl IsolateFlags {
+    /// Converts the flags to command-line arguments.
+    #[must_use]
+    pub fn to_args(&self) -> ArgList {
+        let Self { network, args } = self;
+        let flags = ArgList::default().repeated("network", network.iter().map(Ipv4Net::to_string));
+        args.iter().fold(flags.arg("--"), ArgList::arg)
     }
 }
 
@@ -103,11 +145,13 @@ mod tests {
             access: ClientAccess {
                 allow_path: vec!["/opt".into()],
                 allow_env: vec!["TAG".to_owned()],
-                allow_network: true,
-                no_sandbox: true,
+                sandbox: SandboxFlags { allow_network: true, no_sandbox: true },
             },
             args: ["helm", "--", "--dir"].map(str::to_owned).into(),
         };
         assert_eq!(parse_args::<ClientFlags>(flags.to_args()), flags);
+        let network = vec!["127.64.0.0/16".parse().unwrap()];
+        let flags = IsolateFlags { network, args: flags.args.iter().map(OsString::from).collect() };
+        assert_eq!(parse_args::<IsolateFlags>(flags.to_args()), flags);
     }
 }

@@ -28,7 +28,7 @@ mod tls;
 
 pub use apiserver::ApiserverFlags;
 pub use arg_list::{ArgList, long};
-pub use client::{ClientAccess, ClientFlags};
+pub use client::{ClientAccess, ClientFlags, IsolateFlags, SandboxFlags};
 pub use containers::{ContainerFlags, ProcessImages};
 pub use controller_manager::{ControllerManagerFlags, LEASE};
 pub use fault::FaultFlags;

@@ -90,10 +90,10 @@ pub struct FaultRun<'a> {
     pub baseline: &'a Baseline,
 }
 
-/// Performs a run in a new directory.
+/// Performs a run in a new directory. `parallelism` is the number of runs that go on at once.
 ///
 /// An error is not a finding: it means that the controller cannot start or that a step cannot run.
-pub async fn run(project: &Project, purpose: Purpose<'_>, dir: &Path) -> anyhow::Result<RunResult> {
+pub async fn run(project: &Project, purpose: Purpose<'_>, dir: &Path, parallelism: usize) -> anyhow::Result<RunResult> {
     let nodes = project.nodes;
     let without = project.without.clone();
     let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
@@ -137,6 +137,9 @@ pub async fn run(project: &Project, purpose: Purpose<'_>, dir: &Path) -> anyhow:
     runner.trace.webhook_calls = runner.program.webhook_calls();
     // The cluster's data is not needed, so skip the graceful shutdown.
     runner.cluster.power_cut()?;
+    if matches!(purpose, Purpose::Baseline) && parallelism > 1 && runner.has_webhook_on_fixed_port() {
+        return Err(anyhow!(PortConflict));
+    }
     let result = result.map_err(|error| runner.explain(error))?;
     Ok(RunResult { trace: runner.trace, ..result })
 }
@@ -189,7 +192,7 @@ impl Run<'_> {
             // As text, the error keeps its context when the command line prints it.
             return anyhow!("{error:#}");
         }
-        let error = anyhow!("{error:#}{}", activity::describe(&self.trace));
+        let error = anyhow!("{error:#}{}{}", activity::describe(&self.trace), self.project.isolation_hint());
         if self.program.has_port_conflict() { error.context(PortConflict) } else { error }
     }
 
@@ -322,7 +325,7 @@ impl Run<'_> {
         }
         let dir = self.project.dir.clone();
         let log = "steps.log".to_owned();
-        let command = ClientCommand { program: None, words: args, slot: 0, account: None, folder: dir, log };
+        let command = ClientCommand { words: args, folder: dir, log, ..ClientCommand::default() };
         self.calls_before_command = self.program.webhook_calls();
         self.command = Some((self.cluster.start_client(&command)?, action.to_string()));
         Ok(())

@@ -64,6 +64,16 @@ impl Run<'_> {
         if is_served(self) { registered.map(|()| WebhookStatus::Served) } else { Ok(WebhookStatus::NotServed) }
     }
 
+    /// Returns whether the apiserver may call the wrong copy of the controller. In networks of their own, all copies can
+    /// listen on one port without an error, but only one of them gets that port on the host.
+    pub(super) fn has_webhook_on_fixed_port(&self) -> bool {
+        let assigned = self.program.endpoint.as_ref().map(Endpoint::ports).unwrap_or_default();
+        let mut ports = self.trace.changes.iter().flat_map(|change| webhooks::local_ports(&change.object));
+        self.project.sandbox.isolates_network()
+            && !self.project.run.is_empty()
+            && ports.any(|port| !assigned.contains(&port))
+    }
+
     fn pending_webhooks(&self) -> Vec<Value> {
         self.project.served_webhooks.as_ref().map(|files| webhooks::pending(files, &self.state)).unwrap_or_default()
     }

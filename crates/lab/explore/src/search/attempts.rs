@@ -27,7 +27,7 @@ const MAX_ATTEMPTS: usize = 3;
 pub async fn run_once(project: &Project, purpose: Purpose<'_>, options: &Options) -> anyhow::Result<RunResult> {
     let dir = tempfile::tempdir_in(&options.dir).context("creating a directory for a cluster")?;
     let _pod_files = squall_cluster::PodFiles::of(dir.path());
-    Box::pin(run::run(project, purpose, dir.path())).await
+    Box::pin(run::run(project, purpose, dir.path(), options.parallelism)).await
 }
 
 /// Performs the baseline runs. A rule violation in any of them ends the exploration.

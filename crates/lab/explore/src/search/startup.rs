@@ -31,7 +31,10 @@ impl Startup {
         self.detect_webhooks().await?;
         let mut result = record_baseline(&self.project, &self.options).await;
         if self.options.parallelism > 1 && result.as_ref().is_err_and(|error| error.is::<PortConflict>()) {
-            self.run_exclusively("disable its metrics and health ports");
+            self.run_exclusively(match self.project.sandbox.isolates_network() {
+                true => "let its webhooks name a Service instead of a URL",
+                false => "disable its metrics and health ports",
+            });
             result = record_baseline(&self.project, &self.options).await;
         }
         if let Ok(Ok(baseline)) = &mut result {
@@ -40,7 +43,8 @@ impl Startup {
                 self.notes.push(format!("webhook calls in a run without faults: {}", trace.webhook_calls));
             }
             if let Some(trace) = baseline.traces.first().filter(|_| !baseline.reacts_to_steps()) {
-                self.notes.push(format!("the controller changed nothing in any step{}", activity::describe(trace)));
+                let (activity, hint) = (activity::describe(trace), self.project.isolation_hint());
+                self.notes.push(format!("the controller changed nothing in any step{activity}{hint}"));
             }
         }
         result.map_err(|error| match self.notes.as_slice() {

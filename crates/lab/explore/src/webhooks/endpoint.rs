@@ -24,8 +24,8 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Forwards webhook calls to the newest instance of the controller, until it is dropped.
 pub struct Endpoint {
-    /// The URL that the apiserver calls, without a path.
-    pub(super) url: String,
+    /// The address that the apiserver calls.
+    pub(super) address: SocketAddr,
     /// The CA of the controller's certificate, in base64.
     pub(super) ca_bundle: String,
     /// The controller's `TMPDIR`.
@@ -53,12 +53,12 @@ impl Endpoint {
         let subject = Subject { user: "webhook", group: "squall", addresses, server_name: Some("localhost") };
         authority.issue_to(&cert_dir, "tls", &subject)?;
         let listener = TcpListener::bind(loopback(0)).await?;
-        let url = format!("https://{}", listener.local_addr()?);
+        let address = listener.local_addr()?;
         let shared = Arc::<Shared>::default();
         let mut task = JoinSet::new();
         task.spawn(accept(listener, shared.clone()));
         let ca_bundle = BASE64_STANDARD.encode(authority.certificate());
-        Ok(Self { url, ca_bundle, temp_dir, fixed_port, shared, _task: task })
+        Ok(Self { address, ca_bundle, temp_dir, fixed_port, shared, _task: task })
     }
 
     /// Chooses the port of a new instance of the controller. Later calls go to that port.
@@ -66,6 +66,11 @@ impl Endpoint {
         let port = self.fixed_port.map_or_else(|| try_bind(0), Ok)?;
         self.shared.port.store(port, Ordering::Relaxed);
         Ok(())
+    }
+
+    /// Returns the port that the apiserver calls, and that of the newest instance.
+    pub fn ports(&self) -> [u16; 2] {
+        [self.address.port(), self.shared.port.load(Ordering::Relaxed)]
     }
 
     /// Replaces [`PORT_VARIABLE`] and [`CERT_DIR_VARIABLE`] in `text`.

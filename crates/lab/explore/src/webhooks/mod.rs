@@ -9,4 +9,4 @@ mod registration;
 
 pub use endpoint::{Endpoint, is_port_in_use};
 pub use files::{is_kubebuilder_project, read};
-pub use registration::{CONFIGURATION_KINDS, CRD_KIND, calls_service, pending, register};
+pub use registration::{CONFIGURATION_KINDS, CRD_KIND, calls_service, local_ports, pending, register};

@@ -20,6 +20,15 @@ pub fn calls_service(object: &Value) -> bool {
     !service_configs(object).is_empty()
 }
 
+/// Returns the ports on this machine that the webhooks of `object` name in their URLs.
+pub fn local_ports(object: &Value) -> impl Iterator<Item = u16> {
+    client_configs(object).into_iter().filter_map(|pointer| {
+        let authority = object.pointer(&pointer)?["url"].as_str()?.strip_prefix("https://")?.split('/').next()?;
+        let (host, port) = authority.split_once(':').unwrap_or((authority, "443"));
+        port.parse().ok().filter(|_| matches!(host, "localhost" | "127.0.0.1"))
+    })
+}
+
 /// Returns the objects to register: those in the cluster that call a Service, and those from the project's `files`. An
 /// installed configuration takes precedence over its file, and a CRD patch counts only if the CRD is installed.
 pub fn pending(files: &[Value], state: &State) -> Vec<Value> {
@@ -36,7 +45,7 @@ pub async fn register(client: &Client, object: &Value, endpoint: &Endpoint) -> a
     let (kind, name) = identity(object);
     let context = || format!("registering the webhooks of {kind} {name}");
     let kind = Kind::from_user_name(&kind.to_lowercase()).with_context(context)?;
-    let object = redirected(object, &endpoint.url, &endpoint.ca_bundle);
+    let object = redirected(object, &format!("https://{}", endpoint.address), &endpoint.ca_bundle);
     let patch = merge_patch(&object);
     let result = match client.patch(&ResourceRef::object(kind, "", name), &patch, WriteOptions::default()).await {
         Err(error) if error.is_not_found() => {
@@ -55,16 +64,21 @@ fn identity(object: &Value) -> (&str, &str) {
 
 /// Returns the JSON pointer of each `clientConfig` that names a Service.
 fn service_configs(object: &Value) -> Vec<String> {
-    let mut pointers = match identity(object).0 {
+    let mut pointers = client_configs(object);
+    pointers.retain(|pointer| object.pointer(pointer).is_some_and(|config| config["service"].is_object()));
+    pointers
+}
+
+/// Returns the JSON pointers at which `object` may have a `clientConfig`.
+fn client_configs(object: &Value) -> Vec<String> {
+    match identity(object).0 {
         CRD_KIND => vec!["/spec/conversion/webhook/clientConfig".to_owned()],
         kind if CONFIGURATION_KINDS.contains(&kind) => {
             let count = object["webhooks"].as_array().map_or(0, Vec::len);
             (0..count).map(|index| format!("/webhooks/{index}/clientConfig")).collect()
         }
         _ => Vec::new(),
-    };
-    pointers.retain(|pointer| object.pointer(pointer).is_some_and(|config| config["service"].is_object()));
-    pointers
+    }
 }
 
 fn redirected(object: &Value, url: &str, ca_bundle: &str) -> Value {
@@ -101,6 +115,14 @@ mod tests {
         let result = redirected(&with(json!({"service": {"name": "a", "path": "/check"}})), "https://here", "CA");
         assert_eq!(result, with(json!({"url": "https://here/check", "caBundle": "CA"})));
         assert!(!calls_service(&result));
+    }
+
+    #[test]
+    fn only_urls_on_this_machine_have_local_ports() {
+        let urls = ["https://localhost:9443/a:1", "https://127.0.0.1", "https://hooks.test:8443"];
+        let webhooks = urls.map(|url| json!({"clientConfig": {"url": url}}));
+        let object = json!({"kind": CONFIGURATION_KINDS[0], "webhooks": webhooks});
+        assert_eq!(Vec::from_iter(local_ports(&object)), [9443, 443]);
     }
 
     #[test]

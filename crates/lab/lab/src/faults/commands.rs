@@ -14,7 +14,7 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
+use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState, isolation_hint};
 use squall_collections::CollectMap;
 use squall_platform::time::Instant;
 use squall_server::faults::taps::Askers;
@@ -293,8 +293,10 @@ impl Commands {
             {
                 return None;
             }
+            let hint = isolation_hint(command.restart_command.as_ref()?.sandbox);
+            let hint = hint.map(|hint| format!(" (hint: {hint})")).unwrap_or_default();
             let ExitStatus { code, text } = command.exit_status()?;
-            (*code != 0).then(|| format!("the program {name} {text}"))
+            (*code != 0).then(|| format!("the program {name} {text}{hint}"))
         })
     }
 }

@@ -85,6 +85,15 @@ impl Launcher {
         wait_for_exit(process, &line, Exit::Success).await
     }
 
+    /// Fails if this machine cannot run the programs of `run` steps. That is no failure of the scenario.
+    pub async fn check_sandbox(&self) -> anyhow::Result<()> {
+        let runner = &self.state.runner;
+        match runner.client_options.access.sandbox.isolates_network() && !squall_platform::is_simulated() {
+            true => runner.cluster.lock().await.check_network_isolation(),
+            false => Ok(()),
+        }
+    }
+
     /// Starts a user's program in the background.
     pub async fn run_program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
         self.count += 1;
@@ -168,7 +177,8 @@ impl Launcher {
         let slot = self.state.slot;
         let inputs = self.state.runner.client_options.inputs.as_ref().filter(|_| program.is_none());
         let dir = inputs.unwrap_or(&self.state.runner.dir).clone();
-        ClientCommand { program, words: args, slot, account: None, folder: dir, log: self.log() }
+        let sandbox = self.state.runner.client_options.access.sandbox;
+        ClientCommand { program, words: args, slot, account: None, folder: dir, log: self.log(), sandbox }
     }
 
     fn log(&self) -> String {

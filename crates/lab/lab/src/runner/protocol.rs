@@ -9,7 +9,7 @@
 use std::path::PathBuf;
 
 use squall_cluster::{ProcessImages, TimingProfile};
-use squall_server::flags::ClientAccess;
+use squall_server::flags::{ClientAccess, SandboxFlags};
 
 use super::client::{Attempt, ClientFailure, ClientRecord};
 use super::options::{Backend, ClientOptions};
@@ -79,7 +79,8 @@ pub fn frame(message: &impl Wire) -> Vec<u8> {
 wire_struct! {
     Request { scenario, timing, mutant, dir, process_images, program_directory, client, wants_views, ending }
     ClientOptions { access, files, inputs }
-    ClientAccess { allow_path, allow_env, allow_network, no_sandbox }
+    ClientAccess { allow_path, allow_env, sandbox }
+    SandboxFlags { allow_network, no_sandbox }
     Continuation { scenario, dir, ending }
     Scenario { name, title, explain, cluster, limit, settle, mutant, arms, faults_may_miss, images, dir }
     Arm { name, namespace, steps, expect, clients_may_fail, never_fewer }

@@ -61,10 +61,10 @@ impl Workspace {
     /// Returns the flags that run a program.
     pub fn prepare(&mut self, args: &[String]) -> anyhow::Result<ClientFlags> {
         let kubeconfig = self.kubeconfig()?;
-        if self.access.no_sandbox {
+        if self.access.sandbox.no_sandbox {
             refuse_other_clusters(args, &self.dir)?;
         }
-        if self.access.no_sandbox || self.access.allow_network {
+        if !self.access.sandbox.isolates_network() {
             // On the machine's own network, each program needs a free port. The certificate is valid for any.
             let listen = TcpListener::bind((self.server.ip(), 0))?.local_addr()?;
             let text = squall_server::files::utf8(&kubeconfig)?.replace(&self.listen.to_string(), &listen.to_string());

@@ -77,12 +77,10 @@ impl ControlPlane {
             std::fs::write(self.cluster.dir().join(dash), input)?;
         }
         let mut process = self.cluster.start_client(&ClientCommand {
-            program: None,
             words,
-            slot: 0,
-            account: None,
             folder: self.cluster.dir().to_owned(),
             log: "command.log".to_owned(),
+            ..ClientCommand::default()
         })?;
         tokio::time::timeout(COMMAND_TIMEOUT, process.exited()).await.ok().context("it does not finish")?;
         ensure!(process.ended()? == Some(0), "{}", process.last_line());

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use squall_cluster::{TimingProfile, own_name};
+use squall_cluster::{SandboxFlags, TimingProfile, own_name};
 use squall_lab::random::with_faults;
 use squall_lab::runner::{self, Backend, Note, Observer, Record, RunOptions};
 use squall_lab::scenario::{Scenario, built_in};
@@ -31,6 +31,7 @@ pub struct Job {
     pub seed: u64,
     pub timing: TimingProfile,
     pub mutant: Option<String>,
+    pub sandbox: SandboxFlags,
     /// Whether to keep the directory even if the run succeeds.
     pub keep: bool,
     /// Whether to search for the faults that cause a failure.
@@ -111,11 +112,12 @@ impl Job {
         if self.files == Files::BuiltIn {
             scenario.dir = built_in::scenario_dir(dir.path());
         }
-        let options = RunOptions {
+        let mut options = RunOptions {
             backend: self.backend,
             seed: self.seed,
             ..RunOptions::new(self.timing, self.mutant.clone(), dir.path().to_owned())
         };
+        options.client.access.sandbox = self.sandbox;
         runner::run(&scenario, &options, observer).await
     }
 

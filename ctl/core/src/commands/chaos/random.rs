@@ -1,7 +1,7 @@
 //! `squall chaos random`: runs scenarios that are generated from a seed.
 
 use serde_json::json;
-use squall_cluster::TimingProfile;
+use squall_cluster::{SandboxFlags, TimingProfile};
 use squall_lab::random;
 use squall_lab::runner::Backend;
 use squall_server::faults::mutants;
@@ -50,6 +50,7 @@ fn job(seed: u64, args: &ChaosRandomArgs) -> Job {
         seed,
         timing: TimingProfile::Fast,
         mutant: args.mutant.clone(),
+        sandbox: SandboxFlags::default(),
         keep: args.keep,
         shrink: !args.no_shrink,
         selection: Some(format!("random --seed {seed} --duration {}", squall_api::duration::format(args.duration))),

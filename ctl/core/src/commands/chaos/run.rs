@@ -124,6 +124,7 @@ fn job(selected: &Selected, seed: u64, args: &ChaosRunArgs) -> Job {
         seed,
         timing: args.timing,
         mutant: mutant.clone(),
+        sandbox: args.sandbox,
         keep: args.keep,
         shrink: is_simulated && !args.no_shrink,
         label: if is_simulated { format!("{} (seed {seed})", scenario.name) } else { scenario.name.clone() },

@@ -3,8 +3,11 @@
 //! This process stands for the whole tree of the program. It passes on the output and the exit code, and the tree ends
 //! when it is killed. SIGTERM goes to the program's process group, and SIGINT starts a [`cancel`]. This process is also
 //! the program's only way to the cluster, so a kill takes effect at once, and no fault of a node affects the program.
+//!
+//! A program that must keep the user's files, such as a controller, runs in [`isolated`] instead.
 
 mod cancel;
+mod isolated;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -31,6 +34,7 @@ use tokio::sync::mpsc;
 use super::confinement::Confinement;
 use super::supervisor::{Launched, Supervisor};
 use crate::runtime::control::KILLED_EXIT_CODE;
+pub use isolated::{run_isolated, run_proxy};
 
 /// The script of the first process in the sandbox. Linux delivers no unhandled signal to that process, so the program
 /// cannot be the first itself. Its exit ends all others, so after SIGTERM it leaves them the time to clean up. It does
@@ -67,12 +71,9 @@ pub fn run_client(flags: &ClientFlags) -> anyhow::Result<u8> {
 
 async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
     let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
-    let (_supervisor, listener, Launched { mut child, streams, .. }) = match flags.access.no_sandbox {
+    let (_supervisor, listener, Launched { mut child, streams, .. }) = match flags.access.sandbox.no_sandbox {
         true => start_unconfined(flags)?,
-        false => start_confined(flags).map_err(|error| {
-            let remedy = namespace_remedy();
-            anyhow!("starting the sandbox: {error:#}\nIf Linux denies namespaces, add --no-sandbox, or {remedy}")
-        })?,
+        false => start_confined(flags).map_err(|error| sandbox_failure(&error))?,
     };
     let group = Pid::from_raw(child.pid).context("the program has no PID")?;
     let is_signalled = Cell::new(false);
@@ -109,9 +110,14 @@ async fn run(flags: &ClientFlags) -> anyhow::Result<u8> {
     }
 }
 
+fn sandbox_failure(error: &anyhow::Error) -> anyhow::Error {
+    let remedy = namespace_remedy();
+    anyhow!("starting the sandbox: {error:#}\nIf Linux denies namespaces, add --no-sandbox, or {remedy}")
+}
+
 /// Returns the shell that a cancellation signals, if the command is one. `first` is the process that was launched.
 async fn step_shell(flags: &ClientFlags, first: Pid) -> io::Result<Option<Pid>> {
-    let shell = match (flags.args.first().is_some_and(cancel::is_shell), flags.access.no_sandbox) {
+    let shell = match (flags.args.first().is_some_and(cancel::is_shell), flags.access.sandbox.no_sandbox) {
         (false, _) => return Ok(None),
         (true, true) => first,
         (true, false) => {
@@ -133,7 +139,7 @@ fn start_unconfined(flags: &ClientFlags) -> anyhow::Result<(Supervisor, TcpListe
 
 fn start_confined(flags: &ClientFlags) -> anyhow::Result<(Supervisor, TcpListener, Launched)> {
     let supervisor = Supervisor::start(Confinement::Namespaces)?;
-    let network = if flags.access.allow_network { Network::Host } else { Network::Sandbox };
+    let network = if flags.access.sandbox.allow_network { Network::Host } else { Network::Sandbox };
     let response = supervisor.send_request(&Request::CreateClientSandbox(network), &[])?;
     let (namespaces, socket): (Vec<OwnedFd>, _) = match network {
         Network::Host => (wire::receive_response::<(), 3>(&response)?.1.into(), TcpSocket::new_v4()?),
@@ -155,7 +161,7 @@ fn start_confined(flags: &ClientFlags) -> anyhow::Result<(Supervisor, TcpListene
 fn launch(flags: &ClientFlags, args: Vec<String>, dir: &Path, isolation: Isolation) -> Launch {
     let names = HARMLESS_VARIABLES.into_iter().chain(flags.access.allow_env.iter().map(String::as_str));
     let inherited = names.filter_map(|name| Some((name.to_owned(), std::env::var(name).ok()?)));
-    let home = if flags.access.no_sandbox { &flags.home } else { Path::new(HOME) };
+    let home = if flags.access.sandbox.no_sandbox { &flags.home } else { Path::new(HOME) };
     let own = [("HOME", home.to_owned()), ("KUBECONFIG", home.join(ClientFlags::KUBECONFIG))];
     // A later value replaces an earlier one.
     let environment = inherited.chain(own.map(|(name, path)| (name.to_owned(), path.display().to_string()))).collect();

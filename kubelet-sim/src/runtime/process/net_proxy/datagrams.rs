@@ -11,7 +11,7 @@ use tokio::net::UdpSocket;
 use tokio::task::JoinSet;
 
 use super::packet::Datagram;
-use super::{MAX_PORTS, Shared, bound_address, name_server};
+use super::{Ends, MAX_PORTS, Shared, name_server};
 use crate::environment::NAME_SERVER;
 
 /// The maximum number of destinations, and of senders, remembered per port.
@@ -55,8 +55,10 @@ impl Datagrams {
 
     /// Forwards a datagram from a program. A datagram is dropped if its destination is unreachable or not allowed.
     pub fn handle(&self, packet: &Datagram<'_>) {
-        let network = &self.shared.network;
-        if packet.to == NAME_SERVER {
+        let pod = self.shared.owner.pod();
+        if packet.to == NAME_SERVER
+            && let Some(network) = pod
+        {
             if !network.allows(Transport::Udp, NAME_SERVER.into()) {
                 return;
             }
@@ -66,7 +68,7 @@ impl Datagrams {
             reply.inspect(|bytes| self.shared.send(bytes));
         } else if let Some((socket, routes)) = self.port(packet.from.port())
             && let Some(to) = self.route(&routes, packet.to)
-            && !network.is_cut_from(to.ip())
+            && !pod.is_some_and(|network| network.is_cut_from(to.ip()))
         {
             rustix::net::sendto(&*socket, packet.data, rustix::net::SendFlags::empty(), &to).ok();
         }
@@ -77,18 +79,18 @@ impl Datagrams {
     fn route(&self, routes: &Routes, destination: SocketAddrV4) -> Option<SocketAddr> {
         let external = self.shared.aliases.lock().resolve(*destination.ip());
         if let Some(client) = external {
-            return Some(client.into());
+            return Some(client.outside.into());
         }
-        let targets = self.shared.network.targets(Transport::Udp, destination.into());
+        let targets = self.shared.owner.targets(Transport::Udp, destination.into());
         let mut routes = routes.lock();
         let (pod, at) = match routes.chosen.get(&destination).filter(|(pod, _)| targets.contains(pod)) {
             Some(route) => *route,
             None => {
                 let pod = fastrand::choice(targets)?;
-                (pod, bound_address(Transport::Udp, pod)?)
+                (pod, self.shared.owner.bound_address(Transport::Udp, pod)?)
             }
         };
-        if !routes.senders.contains(&at) && !self.shared.network.allows(Transport::Udp, pod) {
+        if !routes.senders.contains(&at) && !self.shared.owner.allows(Transport::Udp, pod) {
             return None;
         }
         if routes.chosen.len() >= MAX_ROUTES && !routes.chosen.contains_key(&destination) {
@@ -135,10 +137,10 @@ async fn inject_incoming(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Ro
         let destination = routes.lock().record_sender(from.into());
         // A sender outside the cluster appears under an alias address, so that the program's reply can be routed back
         // to it.
-        let alias = || SocketAddrV4::new(shared.aliases.lock().alias_for(from), from.port());
-        let source = destination
-            .or_else(|| Some(from).filter(|_| shared.network.is_in_node_network(*from.ip())))
-            .unwrap_or_else(alias);
+        let ends = Ends { inside: shared.address, outside: from };
+        let alias = || SocketAddrV4::new(shared.aliases.lock().alias_for(ends), from.port());
+        let source =
+            destination.or_else(|| Some(from).filter(|_| shared.owner.is_in_cluster(*from.ip()))).unwrap_or_else(alias);
         let datagram = Datagram { from: source, to: SocketAddrV4::new(shared.address, port), data: &data };
         datagram.to_packet().inspect(|bytes| shared.send(bytes));
         tokio::task::coop::consume_budget().await;

@@ -12,7 +12,8 @@ use squall_platform::net::TcpStream;
 use squall_sandbox::Transport;
 use tokio::task::{AbortHandle, JoinSet};
 
-use super::{MAX_PORTS, Shared, bound_address};
+use super::{MAX_PORTS, Shared};
+use crate::runtime::network::Network;
 use crate::runtime::network::relay::relay;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -25,7 +26,7 @@ pub async fn mirror(shared: Arc<Shared>) {
     let mut open = BTreeMap::<(u16, SocketAddr), AbortHandle>::new();
     let mut tasks = JoinSet::new();
     loop {
-        let desired = shared.network.loopback_host_ports();
+        let desired = shared.owner.pod().map(Network::loopback_host_ports).unwrap_or_default();
         open.iter().filter(|((port, pod), _)| desired.get(port) != Some(pod)).for_each(|(_, task)| task.abort());
         open.retain(|_, task| !task.is_finished());
         for (port, pod) in desired.into_iter().take(MAX_PORTS) {
@@ -60,10 +61,11 @@ async fn serve(shared: Arc<Shared>, port: u16, pod: SocketAddr) -> io::Result<()
 
 async fn forward(shared: Arc<Shared>, client: TcpStream, pod: SocketAddr) {
     // The address comes from a pod's status, so check it like any other destination.
-    let is_in_cluster = matches!(pod, SocketAddr::V4(pod) if shared.network.is_in_node_network(*pod.ip()));
+    let is_in_cluster = matches!(pod, SocketAddr::V4(pod) if shared.owner.is_in_cluster(*pod.ip()));
     if is_in_cluster
-        && let Some(address) = bound_address(Transport::Tcp, pod)
-        && let Ok(server) = shared.network.dialer().connect(None, address).await
+        && let Some(network) = shared.owner.pod()
+        && let Some(address) = shared.owner.bound_address(Transport::Tcp, pod)
+        && let Ok(server) = network.dialer().connect(None, address).await
     {
         // Both sides see an error as a reset.
         relay(client, server).await;

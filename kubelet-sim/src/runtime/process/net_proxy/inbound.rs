@@ -18,12 +18,14 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, timeout};
 
 use super::datagrams::Datagrams;
-use super::{MAX_PORTS, Shared};
+use super::{MAX_PORTS, Owner, Shared};
 use crate::runtime::network::relay::relay;
 
 /// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
 const POLL_DIVISOR: u32 = 5;
 const POLL_INTERVAL_BOUNDS: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
+/// The longest interval for a client. No readiness probe tells the apiserver when to call the client's webhooks.
+const MAX_CLIENT_POLL_INTERVAL: Duration = Duration::from_millis(20);
 const BACKLOG: u32 = 1_024;
 
 /// Keeps the ports at the pod's address in sync with the ports in the sandbox.
@@ -31,6 +33,10 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
     let mut open = HashMap::<u16, AbortHandle>::new();
     let mut tasks = JoinSet::new();
     let mut since = Instant::now();
+    let max_interval = match shared.owner {
+        Owner::Pod(_) => POLL_INTERVAL_BOUNDS.1,
+        Owner::Client(_) => MAX_CLIENT_POLL_INTERVAL,
+    };
     let (connections, mut arrived) = mpsc::channel(1);
     let forwarder = shared.clone();
     // Relay connections in a separate task, so that they outlive their listener. A draining program closes its listener
@@ -59,11 +65,8 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
         drop(waiters);
         while tasks.try_join_next().is_some() {}
         let is_empty = shared.programs.load(Ordering::Relaxed) == 0 && open.is_empty();
-        let interval = since
-            .elapsed()
-            .checked_div(POLL_DIVISOR)
-            .unwrap_or_default()
-            .clamp(POLL_INTERVAL_BOUNDS.0, POLL_INTERVAL_BOUNDS.1);
+        let interval =
+            since.elapsed().checked_div(POLL_DIVISOR).unwrap_or_default().clamp(POLL_INTERVAL_BOUNDS.0, max_interval);
         if timeout(if is_empty { Duration::MAX } else { interval }, shared.poll_soon.notified()).await.is_ok() {
             since = Instant::now();
         }
@@ -74,7 +77,7 @@ pub async fn mirror(shared: Arc<Shared>, sock_diag: OwnedFd, datagrams: Arc<Data
 fn ports(shared: &Shared, sock_diag: &OwnedFd, transport: Transport) -> BTreeSet<u16> {
     let all = netlink::listeners(sock_diag, transport, 0)
         .inspect_err(|error| tracing::warn!(%error, "could not list the sandbox's listening ports"));
-    let node = shared.network.host_network_address().unwrap_or(shared.address);
+    let node = shared.owner.host_network_address().unwrap_or(shared.address);
     let public =
         all.into_iter().flatten().filter(|at| at.ip().is_unspecified() || at.ip() == shared.address || at.ip() == node);
     public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(MAX_PORTS).collect()
@@ -112,7 +115,7 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
 async fn connect(shared: &Shared, port: u16) -> io::Result<TcpStream> {
     let mut connected = shared.socket().await?.connect((shared.address, port).into()).await;
     if connected.is_err()
-        && let Some(node) = shared.network.host_network_address()
+        && let Some(node) = shared.owner.host_network_address()
     {
         // The program may listen at the node's address, which is in the sandbox only for a client at `localhost`.
         let socket = shared.socket().await?;

@@ -1,6 +1,7 @@
 //! The sandbox network proxy, which connects a sandbox's network to the cluster network on the host's loopback
 //! interface. Real and simulated programs can therefore reach each other, and the same faults affect both.
 //!
+//! - `owner` decides what the programs can reach: those of a pod, or those of a client of the cluster.
 //! - `inbound` listens at the pod's address on the host, on every port that the pod's programs listen on.
 //! - `outbound` opens TCP connections on behalf of those programs.
 //! - `host_ports` lets a pod with `hostNetwork` reach the host ports at its node's `localhost`.
@@ -13,6 +14,7 @@ mod host_ports;
 mod inbound;
 mod name_server;
 mod outbound;
+mod owner;
 mod packet;
 
 use std::collections::HashMap;
@@ -25,20 +27,19 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use rustix::net::SendFlags;
 use squall_platform::net::TcpListener;
-use squall_sandbox::{Transport, netlink};
-use squall_server::ports;
+use squall_sandbox::netlink::Route;
 use tokio::net::{TcpSocket, UdpSocket};
 use tokio::sync::{Notify, oneshot};
 use tokio::task::JoinSet;
 
-use crate::runtime::network::Network;
 use datagrams::Datagrams;
 use outbound::Outbound;
+pub use owner::Owner;
 use packet::Packet;
 
-/// The first alias address. An alias is the address under which a peer outside the sandbox appears inside the sandbox.
+/// The alias addresses. An alias is the address under which a peer outside the sandbox appears inside the sandbox.
 /// RFC 2544 reserves this range, so no real host uses it.
-const ALIAS_BASE: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
+pub const ALIASES: Route = Route { network: Ipv4Addr::new(198, 18, 0, 0), prefix_len: 16 };
 /// The maximum number of ports per pod and protocol.
 const MAX_PORTS: usize = 256;
 
@@ -55,7 +56,7 @@ pub struct NetProxy {
 pub struct ProgramGuard(Arc<Shared>);
 
 struct Shared {
-    network: Network,
+    owner: Owner,
     address: Ipv4Addr,
     /// The socket that injects packets into the sandbox.
     incoming: OwnedFd,
@@ -72,18 +73,18 @@ struct Shared {
 
 impl NetProxy {
     /// Starts a proxy with the sockets of a sandbox, in the order in which the supervisor returns them.
-    pub fn open(network: Network, address: Ipv4Addr, sockets: [OwnedFd; 4], opener: Opener) -> io::Result<Self> {
+    pub fn open(owner: Owner, address: Ipv4Addr, sockets: [OwnedFd; 4], opener: Opener) -> io::Result<Self> {
         let [outgoing, incoming, relay, sock_diag] = sockets;
         let (spare, aliases, poll_soon, poll_waiters, programs) = Default::default();
         let shared =
-            Arc::new(Shared { network, address, incoming, opener, spare, aliases, poll_soon, poll_waiters, programs });
+            Arc::new(Shared { owner, address, incoming, opener, spare, aliases, poll_soon, poll_waiters, programs });
         let outgoing = CaptureSocket(Some(UdpSocket::from_std(outgoing.into())?));
         let relay = tokio::net::TcpListener::from_std(relay.into())?.into();
         let datagrams = Arc::new(Datagrams::new(shared.clone()));
         let mut tasks = JoinSet::new();
         tasks.spawn(inbound::mirror(shared.clone(), sock_diag, datagrams.clone()));
         tasks.spawn(handle_outgoing(outgoing, relay, Outbound::new(shared.clone()), datagrams));
-        if shared.network.host_network_address().is_some() {
+        if shared.owner.host_network_address().is_some() {
             tasks.spawn(host_ports::mirror(shared.clone()));
         }
         Ok(Self { shared, _tasks: tasks })
@@ -173,62 +174,33 @@ impl Shared {
     }
 }
 
-/// Returns the socket address at which a cluster address is actually served: the address itself, or one with a
-/// substitute port. A socket counts only if it is bound to exactly that address. A host process that is bound to the
-/// wildcard address would also respond at cluster addresses, and pods must not reach such a process.
-fn bound_address(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
-    if !address.ip().is_loopback() {
-        return Some(address);
-    }
-    if is_edge(address) {
-        return None;
-    }
-    let sock_diag = netlink::open_sock_diag().ok()?;
-    let is_bound =
-        |at: &SocketAddr| netlink::listeners(&sock_diag, transport, at.port()).is_ok_and(|all| all.contains(at));
-    ports::candidates(address).find(is_bound)
-}
-
-/// Returns whether an address is that of a cluster's edge. The edge also forwards to endpoints outside the cluster, so
-/// it would be a way around [`bound_address`].
-fn is_edge(address: SocketAddr) -> bool {
-    matches!(address, SocketAddr::V4(address) if matches!(address.ip().octets(), [127, 64..128, 32, 1]))
+/// An address outside a sandbox, and the address inside it that talks to it.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct Ends {
+    inside: Ipv4Addr,
+    outside: SocketAddrV4,
 }
 
 /// Maps external socket addresses to alias addresses. When all aliases are in use, the oldest is reused.
 #[derive(Default)]
 struct Aliases {
-    numbers: HashMap<SocketAddrV4, u16>,
-    external: HashMap<u16, SocketAddrV4>,
+    numbers: HashMap<Ends, u16>,
+    external: HashMap<u16, Ends>,
     last: u16,
 }
 
 impl Aliases {
-    fn alias_for(&mut self, external: SocketAddrV4) -> Ipv4Addr {
+    fn alias_for(&mut self, external: Ends) -> Ipv4Addr {
         let number = self.numbers.get(&external).copied().unwrap_or_else(|| {
             self.last = self.last.wrapping_add(1);
             self.external.insert(self.last, external).map(|before| self.numbers.remove(&before));
             self.numbers.insert(external, self.last);
             self.last
         });
-        Ipv4Addr::from_bits(ALIAS_BASE.to_bits() | u32::from(number))
+        Ipv4Addr::from_bits(ALIASES.network.to_bits() | u32::from(number))
     }
 
-    fn resolve(&self, alias: Ipv4Addr) -> Option<SocketAddrV4> {
-        self.external.get(&u16::try_from(alias.to_bits() ^ ALIAS_BASE.to_bits()).ok()?).copied()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn edge_is_out_of_reach_although_it_listens() {
-        let listen = |address: &str| std::net::TcpListener::bind(address).unwrap();
-        for (listener, is_reachable) in [(listen("127.127.32.1:0"), false), (listen("127.127.64.2:0"), true)] {
-            let address = listener.local_addr().unwrap();
-            assert_eq!(bound_address(Transport::Tcp, address).is_some(), is_reachable, "{address}");
-        }
+    fn resolve(&self, alias: Ipv4Addr) -> Option<Ends> {
+        self.external.get(&u16::try_from(alias.to_bits() ^ ALIASES.network.to_bits()).ok()?).copied()
     }
 }

@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 
 use super::packet::Segment;
-use super::{Shared, bound_address, name_server};
+use super::{Ends, Owner, Shared, name_server};
 use crate::environment::NAME_SERVER;
 use crate::runtime::network::relay::relay;
 
@@ -58,14 +58,20 @@ impl Outbound {
     pub fn handle(&mut self, packet: &Segment<'_>) {
         let shared = &self.shared;
         if packet.from == RELAY {
-            let outside = shared.aliases.lock().resolve(*packet.to.ip());
-            let program = SocketAddrV4::new(shared.address, packet.to.port());
-            if let Some(bytes) = outside.and_then(|outside| packet.readdressed(outside, program)) {
+            let ends = shared.aliases.lock().resolve(*packet.to.ip());
+            if let Some(Ends { inside, outside }) = ends
+                && let Some(bytes) = packet.readdressed(outside, SocketAddrV4::new(inside, packet.to.port()))
+            {
                 shared.send(&bytes);
             }
             return;
         }
-        let alias = SocketAddrV4::new(shared.aliases.lock().alias_for(packet.to), packet.from.port());
+        let inside = match shared.owner {
+            Owner::Pod(_) => shared.address,
+            Owner::Client(_) => *packet.from.ip(),
+        };
+        let alias = shared.aliases.lock().alias_for(Ends { inside, outside: packet.to });
+        let alias = SocketAddrV4::new(alias, packet.from.port());
         let Some(relayed) = packet.readdressed(alias, RELAY) else { return };
         let mut pending = self.pending.lock();
         while self.connections.try_join_next().is_some() {}
@@ -105,8 +111,10 @@ struct Request {
 
 impl Request {
     async fn serve(self) {
-        let network = &self.shared.network;
-        if self.to == NAME_SERVER {
+        let owner = &self.shared.owner;
+        if self.to == NAME_SERVER
+            && let Some(network) = owner.pod()
+        {
             if !network.allows(Transport::Tcp, NAME_SERVER.into()) {
                 return self.drop_syn();
             }
@@ -116,18 +124,19 @@ impl Request {
             }
             return;
         }
-        let Some(pod) = fastrand::choice(network.targets(Transport::Tcp, self.to.into())) else {
+        let Some(pod) = fastrand::choice(owner.targets(Transport::Tcp, self.to.into())) else {
             return self.send_reset();
         };
-        if !network.allows(Transport::Tcp, pod) {
+        if !owner.allows(Transport::Tcp, pod) {
             return self.drop_syn();
         }
-        let dialing = async {
-            network.dialer().connect(Some((*self.from.ip()).into()), bound_address(Transport::Tcp, pod)?).await.ok()
-        };
-        let Ok(Some(outside)) = timeout(CONNECT_TIMEOUT, dialing).await else { return self.send_reset() };
-        if let Some(inside) = self.complete_handshake().await {
-            network.run_while_connected(pod.ip(), relay(inside, outside)).await;
+        let dialing = owner.connect((*self.from.ip()).into(), pod);
+        let Ok(Ok(outside)) = timeout(CONNECT_TIMEOUT, dialing).await else { return self.send_reset() };
+        let Some(inside) = self.complete_handshake().await else { return };
+        let relaying = relay(inside, outside);
+        match owner.pod() {
+            Some(network) => network.run_while_connected(pod.ip(), relaying).await,
+            None => relaying.await,
         }
     }
 
