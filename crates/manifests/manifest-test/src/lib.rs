@@ -25,8 +25,8 @@
 //! images run so that their startup and shutdown can be measured. `agreement` compares a rollout of the real containers
 //! with the simulated rollout.
 //!
-//! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `history`, `real_images`, `runner`, `cache`, `cause`
-//! and `edit`. [`manual`] renders the documentation of each check and rule.
+//! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `history`, `real_images`, `runner`, `cache`, `cause`,
+//! `derived` and `edit`. [`manual`] renders the documentation of each check and rule.
 
 mod agreement;
 mod application;
@@ -35,6 +35,7 @@ mod cache;
 mod cause;
 mod check;
 mod comparison;
+mod derived;
 mod edit;
 mod engine;
 mod existing;

@@ -5,10 +5,15 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use squall_manifest_files::quoted_input::without_url_credentials;
 use squall_manifest_files::target::Document;
-use squall_manifest_model::Model;
+use squall_manifest_model::{Model, images};
 use squall_why::masking::{
     Masker, Origin, is_credential_name, mask_credentials, public_names, secret_values, values_in_file,
 };
+
+use crate::derived;
+
+/// A number of up to this many digits, such as a number of replicas, is no credential.
+pub const MAX_COUNT_LEN: usize = 3;
 
 /// The secret values of a test.
 #[derive(Debug, Clone, Default)]
@@ -29,23 +34,53 @@ pub struct SecretSources {
     pub settings: Vec<String>,
 }
 
+impl SecretSources {
+    /// Returns the values that the user passes to charts.
+    fn given_values(&self) -> impl Iterator<Item = String> {
+        let flags = self.flags.iter().flat_map(|list| assignments(list)).map(|(_, value)| value);
+        flags.chain(self.untracked_values.iter().flat_map(|text| values_in_file(text)))
+    }
+}
+
 impl SecretValues {
+    /// Like [`Self::of`], but also collects what the charts of both versions derive from the user's secret values. This
+    /// may render each chart once more.
+    pub async fn with_derived(models: &[Model], sources: &SecretSources) -> Self {
+        let literal = Self::of(models, sources);
+        let is_count = |value: &str| value.len() <= MAX_COUNT_LEN && value.parse::<u16>().is_ok();
+        let is_secret = |value: &String| !is_count(value) && literal.masker.mask(value, Origin::Input) != *value;
+        let secrets = BTreeSet::from_iter(sources.given_values().filter(is_secret));
+        if secrets.is_empty() {
+            return literal;
+        }
+        let mut texts = BTreeSet::new();
+        for model in models.iter().chain(models.iter().filter_map(Model::old_version)) {
+            texts.extend(derived::texts(&model.target, &secrets).await);
+        }
+        Self::collect(models, sources, texts)
+    }
+
     /// Collects the values that are secret by their origin, and the settings in both versions that are named like a credential.
     #[must_use]
     pub fn of(models: &[Model], sources: &SecretSources) -> Self {
+        Self::collect(models, sources, BTreeSet::new())
+    }
+
+    fn collect(models: &[Model], sources: &SecretSources, derived: BTreeSet<String>) -> Self {
         let (mut values, mut names) = (BTreeSet::new(), BTreeSet::new());
         let others = models.iter().filter_map(|model| Some(&*model.upgrade.as_ref()?.other));
         let targets = Vec::from_iter(models.iter().chain(others).map(|model| &model.target));
         let documents = || targets.iter().flat_map(|target| target.documents.iter().chain(&target.substituted_secrets));
         names.extend(targets.iter().map(|target| target.namespace.clone()));
         for document in documents() {
-            names.extend(public_names(&document.json).into_iter().chain([document.file.clone()]));
+            // A label or a key may be derived, but a report is useless without the names of objects and images.
+            names.extend(public_names(&document.json).into_iter().filter(|name| !derived.contains(name)));
+            names.extend(images(&document.json).chain([document.name(), &document.file]).map(str::to_owned));
             add_credentials("", &document.json, &mut values);
         }
         let secrets = documents().filter(|document| document.kind() == "Secret").chain(&sources.secrets);
         values.extend(secrets.flat_map(|secret| secret_values(&secret.json)));
-        values.extend(sources.untracked_values.iter().flat_map(|text| values_in_file(text)));
-        values.extend(sources.flags.iter().flat_map(|list| assignments(list)).map(|(_, value)| value));
+        values.extend(sources.given_values().chain(derived));
         let settings = sources.settings.iter().flat_map(|list| assignments(list));
         let credentials =
             settings.filter(|(name, value)| is_credential_name(name) || mask_credentials(value) != *value);

@@ -179,10 +179,11 @@ async fn run_test(
                 context,
                 neighbors: Neighbors::of(models.iter().map(|model| &model.target)),
                 boundary: request.boundary.clone(),
-                secrets: SecretValues::of(
+                secrets: SecretValues::with_derived(
                     &models,
                     &secret_sources(args, found.secrets, project.requests(request, &repository)).await,
-                ),
+                )
+                .await,
                 ignores: project.ignore,
                 base: found.base,
                 former: former.transpose()?,

@@ -10,7 +10,7 @@ use squall_api::manifest::{parse, to_yaml};
 use squall_objects::escape::visible;
 use squall_why::masking::{MASK, Origin, is_credential_name};
 
-use crate::redaction::SecretValues;
+use crate::redaction::{MAX_COUNT_LEN, SecretValues};
 
 /// After this long, the comparison settles for a longer diff.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,6 +35,8 @@ pub fn object_diff(old: &Value, new: &Value, secrets: &SecretValues) -> String {
     let redact = |text: &str| mask_file(text, secrets);
     mask(&mut old, &Value::Null, Secrecy::Ordinary, &redact);
     mask(&mut new, &original, Secrecy::Ordinary, &redact);
+    mask_keys(&mut old, secrets);
+    mask_keys(&mut new, secrets);
     let [old, new] = [old, new].map(|it| if it.is_null() { String::new() } else { to_yaml(&it) });
     let diff = TextDiff::configure().timeout(TIMEOUT).diff_lines(&old, &new).unified_diff().to_string();
     diff.lines().map(|line| visible(line) + "\n").collect()
@@ -77,6 +79,10 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, redact: &dyn Fn(&st
                 // A chart's values may hold a whole Secret as text.
                 Value::String(text) if text.contains("kind: Secret") => MASK.into(),
                 Value::String(text) => Value::from(redact(text)),
+                Value::Number(number) => {
+                    let text = number.to_string();
+                    if text.len() > MAX_COUNT_LEN && redact(&text) != text { MASK.into() } else { value.clone() }
+                }
                 other => other.clone(),
             };
             let shown = masked(value);
@@ -84,6 +90,21 @@ fn mask(value: &mut Value, before: &Value, secrecy: Secrecy, redact: &dyn Fn(&st
             *value = if hides_change { format!("{} (changed)", shown.as_str().unwrap_or(MASK)).into() } else { shown };
         }
         Value::Null | Value::Bool(_) => {}
+    }
+}
+
+/// Masks the secret values in the keys of all mappings.
+fn mask_keys(value: &mut Value, secrets: &SecretValues) {
+    value.as_array_mut().into_iter().flatten().for_each(|item| mask_keys(item, secrets));
+    let Value::Object(fields) = value else { return };
+    for (key, mut field) in std::mem::take(fields) {
+        mask_keys(&mut field, secrets);
+        let mut key = secrets.masker.mask(&key, Origin::Input);
+        // Two keys may have the same mask.
+        while fields.contains_key(&key) {
+            key.push('*');
+        }
+        fields.insert(key, field);
     }
 }
 
@@ -96,6 +117,7 @@ fn mask_file(text: &str, secrets: &SecretValues) -> String {
     let masked = parsed.and_then(|parsed| {
         let mut masked = parsed.clone();
         mask(&mut masked, &Value::Null, Secrecy::Ordinary, &redact);
+        mask_keys(&mut masked, secrets);
         (masked != parsed).then(|| to_yaml(&masked))
     });
     masked.unwrap_or_else(|| redact(text))

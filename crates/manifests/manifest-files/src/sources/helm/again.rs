@@ -10,10 +10,23 @@ use squall_client::files;
 
 use super::origin::SOURCE_MARKER;
 use super::{command, hooks};
+use crate::sources::contents::Contents;
 use crate::sources::request::Request;
 use crate::target::{ChartInput, Document, HelmOptions, Target};
 
 impl ChartInput {
+    /// Returns the release name.
+    #[must_use]
+    pub fn release(&self) -> &str {
+        command::release(&self.options)
+    }
+
+    /// Returns the text of all files of the chart and of its subcharts.
+    pub fn text(&self) -> Result<String> {
+        let contents = Contents::read_copy(&self.copy)?;
+        Ok(Vec::from_iter(contents.files.values().filter_map(|bytes| str::from_utf8(bytes).ok())).join("\n"))
+    }
+
     /// Returns the contents of the user's local values files. Later ones take precedence.
     pub fn user_values(&self) -> Result<Vec<Value>> {
         let mut layers = Vec::new();
