@@ -2,13 +2,19 @@
 
 use std::fmt::{self, Display};
 
+use serde_json::json;
 use squall_lab::objects::StaleEntry;
 use squall_lab::objects::fields::OPAQUE;
+use squall_why::masking::public_names;
 
 use crate::services::ServiceName;
 
 /// A longer value is not shown, and neither is one with several lines.
 const MAX_VALUE_LEN: usize = 80;
+/// A value of up to this length, such as `v2`, is no credential.
+const MAX_TRIVIAL_LEN: usize = 3;
+/// The mappings of labels and of quantities.
+const PUBLIC_MAPPINGS: [&str; 5] = [".labels.", ".limits.", ".matchLabels.", ".requests.", ".selector."];
 
 /// One thing that is wrong. The variants are in the order in which they are reported.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,7 +76,6 @@ impl Difference {
 
 impl Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_shown = |value: &str| value != OPAQUE && value.len() <= MAX_VALUE_LEN && !value.contains('\n');
         match self {
             Self::Release { name, actual, expected } => write!(f, "{name} is {actual}, not {expected}"),
             Self::Down(service) => write!(f, "service/{service} is down"),
@@ -83,7 +88,9 @@ impl Display for Difference {
             Self::Missing(name) => write!(f, "{name} is missing"),
             Self::Count { name, actual, expected } => write!(f, "there are {actual} of {name}, not {expected}"),
             Self::Value { name, path, actual, expected } => match (actual, expected) {
-                (Some(actual), Some(expected)) if kind(name) != "Secret" && is_shown(actual) && is_shown(expected) => {
+                (Some(actual), Some(expected))
+                    if kind(name) != "Secret" && is_shown(path, actual) && is_shown(path, expected) =>
+                {
                     write!(f, "{name} has {path} {actual}, not {expected}")
                 }
                 (Some(_), Some(_)) => write!(f, "{name} has another {path}"),
@@ -97,7 +104,47 @@ impl Display for Difference {
     }
 }
 
+/// Returns whether a report may show the value of a field. A client can derive any other text from a secret value, such as
+/// a URL with an encoded password, and a sweep cannot see how it does that.
+fn is_shown(path: &str, value: &str) -> bool {
+    let key = path.rsplit('.').next().unwrap_or_default();
+    let is_name = path.starts_with(".status")
+        || PUBLIC_MAPPINGS.iter().any(|mapping| path.contains(mapping))
+        || public_names(&json!({key: value})).iter().any(|name| name == value);
+    let is_trivial = value.len() <= MAX_TRIVIAL_LEN || value.parse::<bool>().is_ok() || value.parse::<u16>().is_ok();
+    let is_public = is_trivial || (is_name && !path.starts_with(".data."));
+    is_public && value != OPAQUE && value.len() <= MAX_VALUE_LEN && !value.contains('\n')
+}
+
 /// Returns the kind in a name such as `Service default/web`.
 pub fn kind(name: &str) -> &str {
     name.split(' ').next().unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_values_that_cannot_hold_a_password_are_shown() {
+        for (path, value, is_expected) in [
+            (".data.hook", "https://a.test/madeUp%2FValue", false),
+            (".data.name", "MADEUP", false),
+            (".data.pin", "48151623", false),
+            (".metadata.annotations.sum", "9f86d081", false),
+            (".spec.template.spec.containers.web.args.0", "--login=bWFkZVVw", false),
+            (".spec.template.spec.containers.web.env.URL.value", "madeUp%2F", false),
+            (".spec.template.spec.containers.web.image", "shop/web:1.27", true),
+            (".spec.template.spec.containers.web.resources.limits.memory", "512Mi", true),
+            (".metadata.labels.app.kubernetes.io/version", "1.27.0", true),
+            (".spec.ports.http.port", "8080", true),
+            (".spec.type", "NodePort", true),
+            (".spec.paused", "true", true),
+            (".status", "Succeeded", true),
+        ] {
+            let [actual, expected] = [value, "v2"].map(|text| Some(text.to_owned()));
+            let text = Difference::Value { name: "Kind a/b".to_owned(), path: path.to_owned(), actual, expected };
+            assert_eq!(text.to_string().contains(value), is_expected, "{text}");
+        }
+    }
 }
