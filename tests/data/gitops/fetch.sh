@@ -90,3 +90,28 @@ respond 401 99; fetch; change --allow-existing-gaps; has 'exit 0' '401 Unauthori
 serve "$(git --exec-path)/git-daemon" --verbose --export-all --listen=127.0.0.1 --port="$port" --base-path="$served"
 export GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=url.git://$address/.insteadOf GIT_CONFIG_VALUE_0=https://$address/
 put web/kustomization.yaml "resources: ['https://$address/team/jobs//base?ref=1.0.0']"; bump web/kustomization.yaml
+
+## Git logs in only to the servers that the old version names
+cat >"$served/server.py" <<'END'
+import http.server, sys
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        print(self.headers["Host"], "login" if self.headers["Authorization"] else "anonymous", flush=True)
+        self.send_response(401); self.send_header("WWW-Authenticate", "Basic"); self.end_headers()
+http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), Handler).serve_forever()
+END
+serve python3 "$served/server.py" "$port"
+put "$served/ask" $'#!/bin/sh\necho token'; chmod +x "$served/ask"
+put web/kustomization.yaml "resources: ['http://$address/team/jobs//base?ref=1.0.0']"; commit
+sed -i s/1.0.0/2.0.0/ web/kustomization.yaml
+put new/kustomization.yaml "resources: ['http://localhost:$port/team/jobs//base?ref=1.0.0']"
+# log_in KEY VALUE [VARIABLE...]
+log_in() {
+    : >"$served/log"
+    result=$(env GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0="$1" GIT_CONFIG_VALUE_0="$2" "${@:3}" squall test . --base HEAD 2>&1 || cat "$served/log")
+    has "$address login" "localhost:$port anonymous" --allow-source; lacks "localhost:$port login"
+}
+log_in a.b c GIT_ASKPASS="$served/ask"
+log_in core.askPass "$served/ask"
+log_in credential.helper '!f() { echo username=me; echo password=token; }; f'
+log_in http.extraHeader 'Authorization: Bearer token'

@@ -50,6 +50,8 @@ pub struct Item {
 pub struct Downloads {
     mode: Mutex<Mode>,
     known_sources: Mutex<BTreeSet<String>>,
+    /// In the test of a change, the git servers that the old version names.
+    former_servers: Mutex<Option<BTreeSet<String>>>,
     results: Mutex<BTreeMap<Item, Arc<OnceCell<Download>>>>,
     temporary_failures: Mutex<BTreeSet<String>>,
     started: OnceLock<Instant>,
@@ -93,6 +95,19 @@ impl Downloads {
         if *self.mode.lock() == Mode::Fetching {
             self.known_sources.lock().insert(source.trim_end_matches('/').to_owned());
         }
+    }
+
+    /// From now on, only the servers of these git repositories get the user's logins. Each call adds to the earlier ones.
+    pub(crate) fn limit_logins_to(&self, repositories: impl Iterator<Item = String>) {
+        self.former_servers.lock().get_or_insert_default().extend(repositories.map(|url| server(&url)));
+    }
+
+    /// Returns whether git may send the user's logins to a repository. Some logins, such as a script in `GIT_ASKPASS`,
+    /// answer any server that asks, so a change must not choose that server.
+    pub(crate) fn may_log_in(&self, repository: &str) -> bool {
+        // SSH sends no secret, and a fetch contacts only trusted sources.
+        let is_checked = repository.starts_with("http") && *self.mode.lock() == Mode::Testing;
+        !is_checked || self.former_servers.lock().as_ref().is_none_or(|all| all.contains(&server(repository)))
     }
 
     /// Returns an item from the cache, or else runs `download`. Content that `check` rejects is never used or stored.
@@ -174,6 +189,11 @@ impl Downloads {
         }
         Ok(())
     }
+}
+
+/// Returns the scheme, the host and the port of a URL.
+fn server(url: &str) -> String {
+    Vec::from_iter(url.split('/').take(3)).join("/")
 }
 
 /// Whether a client or a server may take a part of an address for the parent directory.

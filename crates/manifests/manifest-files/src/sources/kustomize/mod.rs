@@ -16,6 +16,6 @@ mod staging;
 pub use again::OverlayFiles;
 pub use build::build;
 pub use file::{FILE_NAMES, bases_of, file_in, inputs_of};
-
+pub use remote::Remote;
 pub use select::{Overlay, Overlays, select};
 pub use staging::LOAD_OPTION;

@@ -17,6 +17,9 @@ use crate::sources::tool::{Invocation, KUSTOMIZE_COMMANDS, Network, Outcome, Too
 use crate::sources::workspace::Workspace;
 use crate::sources::{appearance, helm};
 
+const WITHOUT_LOGINS: &str = "the old version does not name its server, so git ran without your logins (if you trust \
+                              the server, run with --fetch --allow-source URL first)";
+
 /// A remote entry of `resources`, `bases` or `components`. All fields are untrusted.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Remote {
@@ -24,6 +27,13 @@ pub enum Remote {
     File(String),
     /// A directory in a git repository.
     Git { repository: String, revision: String, path: String },
+}
+
+/// Whether git may use the user's logins.
+#[derive(Clone, Copy)]
+enum Logins {
+    Sent,
+    Withheld,
 }
 
 impl Remote {
@@ -67,11 +77,20 @@ impl Remote {
             }
             Self::Git { repository, revision, .. } => {
                 ensure!(!revision.starts_with('-'), "its revision starts with a dash");
-                let download = || download_revision(repository, revision).boxed();
+                let logins = if downloads.may_log_in(repository) { Logins::Sent } else { Logins::Withheld };
+                let download = || download_revision(repository, revision, logins).boxed();
                 let bytes =
                     downloads.get(item, boundary.is_offline, &download, |it| Contents::of_archive(it).map(drop)).await;
                 Contents::of_repository(&bytes.map_err(Error::msg)?)
             }
+        }
+    }
+
+    /// Returns the URL of the git repository.
+    pub fn into_repository(self) -> Option<String> {
+        match self {
+            Self::File(_) => None,
+            Self::Git { repository, .. } => Some(repository),
         }
     }
 
@@ -142,7 +161,7 @@ async fn download_file(url: &str) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Returns an archive of one revision. Nothing is checked out, so no hook, filter or submodule takes effect.
-async fn download_revision(repository: &str, revision: &str) -> anyhow::Result<Vec<u8>> {
+async fn download_revision(repository: &str, revision: &str, logins: Logins) -> anyhow::Result<Vec<u8>> {
     let workspace = Workspace::default();
     let directory = workspace.directory()?;
     let local = || Invocation::new(Tool::Git, Network::Denied).directory(&directory);
@@ -151,8 +170,18 @@ async fn download_revision(repository: &str, revision: &str) -> anyhow::Result<V
     fs::write(directory.join("info/attributes"), "* -export-ignore -export-subst -filter\n*.go export-ignore\n")?;
     let git =
         || Invocation::download(Tool::Git).directory(&directory).args(["--git-dir=.", "-c", "fetch.unpackLimit=1"]);
-    let fetch = git().args(["fetch", "--quiet", "--depth=1", "--no-tags", "--no-auto-gc", "--", repository, revision]);
-    fetch.env("GIT_ALLOW_PROTOCOL", "git:http:https:ssh").output().await?;
+    let fetch = |git: Invocation| {
+        let git = git.args(["fetch", "--quiet", "--depth=1", "--no-tags", "--no-auto-gc", "--", repository, revision]);
+        git.env("GIT_ALLOW_PROTOCOL", "git:http:https:ssh").output()
+    };
+    match logins {
+        Logins::Sent => fetch(git()).await?,
+        Logins::Withheld => {
+            // An empty value turns off every helper, header and prompt that the user has configured.
+            let anonymous = git().args(["-c", "credential.helper=", "-c", "http.extraHeader="]).env("GIT_ASKPASS", "");
+            fetch(anonymous).await.context(WITHOUT_LOGINS)?
+        }
+    };
     git().args(["archive", "--prefix=repository/", "--output=files.tar.gz", "FETCH_HEAD"]).output().await?;
     squall_client::files::large_bytes(directory.join("files.tar.gz")).context("reading the archive")
 }

@@ -15,7 +15,7 @@ use super::{lasting_errors, objections, pairs, removals, unknown};
 use crate::base::{Breakage, Inputs};
 use crate::files::FileUse;
 use crate::gap::{Cause, Gap};
-use crate::sources::job::Source;
+use crate::sources::job::{Job, Source};
 use crate::sources::request::{Discovery, Request, check_aliases};
 use crate::sources::version::Version;
 use crate::sources::{helm, kustomize, paths, surroundings, workload};
@@ -54,6 +54,8 @@ pub async fn compare(mut requests: Vec<Request>, old: OldVersion) -> anyhow::Res
     let mut old =
         old.map_err(|error| anyhow!(tree.describe(&format!("{error:#}")))).context("reading the old version")?;
     old.remotes.clone_from(&new.remotes);
+    let bases = old.jobs.iter().filter_map(Job::overlay).flat_map(kustomize::Overlay::remotes);
+    tree.boundary.downloads.limit_logins_to(bases.filter_map(kustomize::Remote::into_repository));
     let mut comparison = Comparison::render_both(new, old, tree, only).await?;
     (comparison.requests, comparison.earlier_requests) = (requests, earlier_requests);
     comparison.account_for_files();
