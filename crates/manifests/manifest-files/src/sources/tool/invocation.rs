@@ -1,4 +1,4 @@
-//! Runs a tool, such as Helm or git, with limits on time and output.
+//! Runs a tool, such as Helm or git, with limits on time, memory and output.
 
 use std::ffi::{OsStr, OsString};
 use std::io;
@@ -23,6 +23,14 @@ use crate::quoted_input::without_quoted_input;
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum size of a program's output.
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
+/// The most memory of Helm, kustomize or a download. Helm needs much of it to parse a large index.
+const MAX_MEMORY_BYTES: u64 = 3 << 30;
+/// How the runtime of Go reports that it gets no more memory.
+const OUT_OF_MEMORY: [&str; 3] = [
+    "fatal error: out of memory",
+    "fatal error: runtime: out of memory",
+    "fatal error: runtime: cannot allocate memory",
+];
 /// How often the size of a download is checked.
 const INPUT_CHECK_PERIOD: Duration = Duration::from_millis(20);
 /// The number of charts and kustomizations that are rendered at the same time.
@@ -114,6 +122,14 @@ impl Invocation {
         };
         match tokio::time::timeout(TIMEOUT, finished).await {
             Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),
+            Ok(Ok((_, errors, _)))
+                if errors.lines().any(|line| OUT_OF_MEMORY.iter().any(|it| line.starts_with(it))) =>
+            {
+                Outcome::Aborted(format!(
+                    "{program} ran out of memory; it may use up to {} GiB",
+                    MAX_MEMORY_BYTES >> 30
+                ))
+            }
             Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
                 Outcome::Failed(without_quoted_input(errors.trim()))
             }
@@ -138,8 +154,8 @@ impl Invocation {
             Network::Denied => offline::spawn(&mut command)?,
         };
         child.id().into_iter().for_each(|pid| watchdog.watch(pid));
-        if self.is_download {
-            limit_download(&child)?;
+        if self.is_download || matches!(self.tool, Tool::Helm | Tool::Kubectl | Tool::Kustomize) {
+            limit(&child, self.is_download.then_some(MAX_DOWNLOAD_BYTES))?;
         }
         Ok((child, watchdog))
     }
@@ -173,14 +189,14 @@ async fn excess_input(process: Option<u32>) -> io::Error {
     std::future::pending().await
 }
 
+/// Limits the memory of a process, and optionally the size of its files.
 #[cfg(target_os = "linux")]
-fn limit_download(child: &Child) -> io::Result<()> {
+fn limit(child: &Child, file_bytes: Option<u64>) -> io::Result<()> {
     use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
-    /// Helm and kustomize keep a whole response in memory, and Helm needs much more to parse a large index.
-    const MAX_MEMORY_BYTES: u64 = 3 << 30;
 
     let Some(pid) = child.id().and_then(|id| Pid::from_raw(id.try_into().ok()?)) else { return Ok(()) };
-    for (resource, bytes) in [(Resource::Fsize, MAX_DOWNLOAD_BYTES), (Resource::Data, MAX_MEMORY_BYTES)] {
+    let files = file_bytes.map(|bytes| (Resource::Fsize, bytes));
+    for (resource, bytes) in files.into_iter().chain([(Resource::Data, MAX_MEMORY_BYTES)]) {
         let inherited = getrlimit(resource);
         let current = Some(inherited.current.map_or(bytes, |limit| limit.min(bytes)));
         match prlimit(Some(pid), resource, Rlimit { current, ..inherited }) {
@@ -193,6 +209,6 @@ fn limit_download(child: &Child) -> io::Result<()> {
 }
 
 #[cfg(not(target_os = "linux"))]
-fn limit_download(_: &Child) -> io::Result<()> {
+fn limit(_: &Child, _: Option<u64>) -> io::Result<()> {
     Ok(())
 }
