@@ -75,6 +75,7 @@ async fn passwords_of_both_versions_reach_no_output_and_no_file() {
             secret("frozen", &format!("immutable: true\ndata: {{a: {}}}", BASE64_STANDARD.encode(password))),
             secret("login", &format!("type: kubernetes.io/dockerconfigjson\n{login}")),
             secret("tls", &format!("type: kubernetes.io/tls\nstringData: {{tls.crt: a, tls.key: {password}}}")),
+            secret("plain", &format!("data: {{DB_PASSWORD: {password}}}")).replace("Secret", "ConfigMap"),
             secret("db", &format!("stringData:\n  password: {password}")),
         ];
         reader() + secrets.concat().trim_end()
@@ -98,6 +99,59 @@ async fn passwords_of_both_versions_reach_no_output_and_no_file() {
         }
     }
     assert_private(&root.join("tmp/export"));
+}
+
+/// Templates that derive a text from `$pw`, each with a part of the result for `madeUp/Value+42` and for `oldUp/Value+41`.
+const ENCODINGS: [[&str; 3]; 10] = [
+    ["https://a.test/{{ urlquery $pw }}", "madeUp", "oldUp"],
+    ["{{ printf `me:%s@db` $pw | b64enc | b64enc }}", "YldVNmJXRmtaVlZ3", "YldVNmIyeGtWWEF2"],
+    ["{{ b32enc $pw }}", "NVQWIZKVOA", "N5WGIVLQF5"],
+    ["{{ upper $pw }}", "MADEUP", "OLDUP"],
+    ["{{ sha256sum $pw | trunc 12 }}", "1dc42235f537", "b850b2fe97f4"],
+    ["{{ splitList `` $pw | join `-` }}", "m-a-d-e", "o-l-d"],
+    ["'{{ dict `a` (lower $pw) `b` `shown` | toJson }}'", "madeup", "oldup"],
+    ["|\n    level shown\n    login {{ replace `/` `_` $pw }}", "Up_Value+42", "Up_Value+41"],
+    ["|\n    password: other\n    link: {{ swapcase $pw }}", "MADEuP", "OLDuP"],
+    ["a\n  key-{{ adler32sum $pw }}: b", "739575066", "651166913"],
+];
+
+#[tokio::test]
+async fn texts_that_a_chart_derives_from_a_secret_value_are_masked() {
+    let _serial = SERIAL.lock().await;
+    let fields = ENCODINGS.iter().enumerate().map(|(index, [template, ..])| format!("  k{index}: {template}\n"));
+    let config = format!(
+        "{{{{ $pw := .Values.pw }}}}\napiVersion: v1\nkind: ConfigMap\nmetadata: {{name: web}}\ndata:\n{}  \
+         sum: {{{{ upper .Chart.Name }}}}{{{{ $pw | len | eq 15 }}}}\n",
+        String::from_iter(fields)
+    );
+    let picky = "{{ if not (contains `Up/Value` .Values.pw) }}{{ fail `wrong` }}{{ end }}";
+    let failing = "{{ fail (printf `cannot use %s` (urlquery .Values.pw)) }}";
+    let flags = "--from-set pw=oldUp/Value+41 --set pw=madeUp/Value+42";
+    let change = "--from old --set pw=madeUp/Value+42";
+    for (guard, arguments, expected) in [
+        // A derived text that does not depend on the secret stays readable.
+        ("", change, "WEBtrue"),
+        ("", "--from-values old.yaml --values new.yaml", "k0: '*** (changed)'"),
+        (picky, flags, "k0: '*** (changed)'"),
+        (picky, change, "level shown"),
+        (failing, change, "cannot render"),
+    ] {
+        let (directory, ctl) = repository(&[
+            ("new/Chart.yaml", CHART),
+            ("new/templates/web.yaml", &reader()),
+            ("new/templates/config.yaml", &format!("{guard}{config}")),
+            ("old/Chart.yaml", CHART),
+            ("old/templates/web.yaml", &reader()),
+            ("old.yaml", "pw: oldUp/Value+41"),
+            ("new.yaml", "pw: madeUp/Value+42"),
+        ]);
+        let root = directory.path();
+        let output = shell(root, &ctl, &format!("ctl test new {arguments} --only upgrade -o json {REPORTS}")).await;
+        let reports = tree(&root.join("out")).into_iter().map(|file| fs::read_to_string(file).unwrap());
+        let all = format!("{}{}{}", output.stdout, output.stderr, String::from_iter(reports));
+        let leaks = Vec::from_iter(ENCODINGS.iter().flat_map(|row| &row[1..]).filter(|text| all.contains(**text)));
+        assert!(leaks.is_empty() && all.contains(expected), "{guard} {arguments}: {leaks:?}\n{output:?}");
+    }
 }
 
 #[tokio::test]
@@ -205,6 +259,17 @@ async fn real_program_gets_its_password_but_no_report_repeats_it() {
     let exported = fs::read_to_string(root.join("export/in-default.yaml")).unwrap();
     assert!(exported.contains("CANARY-1") && !exported.contains("CANARY-2"), "{exported}");
     assert_private(&root.join("export"));
+}
+
+#[cfg(target_os = "linux")]
+#[tokio::test]
+async fn helm_has_a_memory_limit_and_exceeding_it_is_no_finding() {
+    // The limit is set just after the start of the program.
+    let helm = "#!/bin/sh\nuntil [ $(ulimit -d) = 3145728 ]; do :; done\necho 'fatal error: out of memory' >&2; exit 2";
+    let (directory, ctl) =
+        repository(&[("web/Chart.yaml", CHART), ("web/templates/web.yaml", WEB), ("bin/helm", helm)]);
+    let output = shell(directory.path(), &ctl, "chmod +x bin/helm; PATH=$PWD/bin:$PATH ctl test web").await;
+    assert!(output.code == 4 && format!("{output:?}").contains("helm ran out of memory"), "{output:?}");
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
-//! Replaces the values of Secrets by placeholders, to keep the real values out of a run's files and cluster. A Secret
-//! keeps its values only if a real (not simulated) container can read it.
+//! Replaces the values of Secrets and ConfigMaps by placeholders, to keep passwords out of a run's files and cluster.
+//! Such an object keeps its values only if a real (not simulated) container can read it.
 
 use std::collections::BTreeSet;
 
@@ -14,11 +14,15 @@ use super::references::{PLACEHOLDER, PROGRAM_KINDS};
 /// copy of the whole object there.
 const ACCOUNT_ANNOTATION: &str = "kubernetes.io/service-account.name";
 const LAST_APPLIED_ANNOTATION: &str = "kubectl.kubernetes.io/last-applied-configuration";
-/// The fields with the values of a Secret.
-const VALUE_FIELDS: [&str; 2] = ["data", "stringData"];
+/// The fields with the values of a Secret or a ConfigMap.
+const VALUE_FIELDS: [&str; 3] = ["binaryData", "data", "stringData"];
 
 /// The Secrets whose values a run needs.
-pub struct NeededSecrets(BTreeSet<ObjectId>);
+pub struct NeededSecrets {
+    secrets: BTreeSet<ObjectId>,
+    /// Whether the run also needs the values of its ConfigMaps.
+    has_real_containers: bool,
+}
 
 impl NeededSecrets {
     /// Finds the Secrets that real containers can read. During an upgrade, the pods of each version can read the
@@ -40,36 +44,39 @@ impl NeededSecrets {
             .iter()
             .flat_map(|model| model.objects_of("Secret").filter(|it| model.document(it.document).stand_in.is_none()))
             .filter(has_values);
-        Self(secrets.filter(is_read).map(|secret| ObjectId::of(&secret.json, "")).collect())
+        let secrets = secrets.filter(is_read).map(|secret| ObjectId::of(&secret.json, "")).collect();
+        Self { secrets, has_real_containers: real().next().is_some() }
     }
 
     /// Returns the names of the needed Secrets among `objects`, as `NAMESPACE/NAME`.
     pub fn among<'a>(&self, objects: impl IntoIterator<Item = &'a Value>) -> BTreeSet<String> {
-        let keys = objects.into_iter().map(|object| ObjectId::of(object, "")).filter(|key| self.0.contains(key));
+        let keys = objects.into_iter().map(|object| ObjectId::of(object, "")).filter(|key| self.secrets.contains(key));
         keys.map(|key| format!("{}/{}", key.namespace, key.name)).collect()
     }
 
-    /// Removes from a Secret the values that the run does not need. Any other object stays as it is.
+    /// Removes from a Secret or a ConfigMap the values that the run does not need. Any other object stays as it is.
     ///
     /// If `object` belongs to the old version, `successor` is its new version, with the real values.
     ///
     /// If a value differs between the versions, its placeholders differ too, so that the upgrade still changes the
-    /// Secret. A hash is not used, because it would allow guessing the value.
+    /// object. A hash is not used, because it would allow guessing the value.
     pub fn redact(&self, object: &mut Value, successor: Option<&Value>) {
         let key = ObjectId::of(object, "");
-        if !key.is("Secret") {
+        let is_secret = key.is("Secret");
+        if !is_secret && (self.has_real_containers || !key.is("ConfigMap")) {
             return;
         }
-        let is_needed = self.0.contains(&key);
+        let is_needed = self.secrets.contains(&key);
         if let Some(Value::Object(annotations)) = object.pointer_mut("/metadata/annotations") {
             annotations.retain(|name, _| name == ACCOUNT_ANNOTATION || (is_needed && name != LAST_APPLIED_ANNOTATION));
         }
+        let encoded_field = if is_secret { "data" } else { "binaryData" };
         for field in VALUE_FIELDS.into_iter().filter(|_| !is_needed) {
             let entries = object.get_mut(field).and_then(Value::as_object_mut).into_iter().flatten();
             for (name, value) in entries {
                 let changes = successor.is_some_and(|new| new[field][name] != *value);
                 let text = placeholder(name, &format!("{PLACEHOLDER}{}", if changes { "-old" } else { "" }));
-                *value = if field == "data" { BASE64_STANDARD.encode(text) } else { text }.into();
+                *value = if field == encoded_field { BASE64_STANDARD.encode(text) } else { text }.into();
             }
         }
     }
