@@ -9,6 +9,7 @@ mutant: no-floor
 limit: 2m
 arms:
 - name: killed-after-${step}
+  rolloutsMayBeStuck: true
   forEach:
     step: ["template:1", "pod:2", "selector:1", "created:1", "scale-up:1", "scale-down:1", "scale-up:3"]
   steps:
@@ -28,6 +29,7 @@ arms:
     within: 1s
 
 - name: cut-off-after-${step}
+  rolloutsMayBeStuck: true
   forEach:
     step: ["template:1", "pod:2", "selector:1", "created:1", "scale-up:1", "scale-down:1", "scale-up:3"]
   steps:

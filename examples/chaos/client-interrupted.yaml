@@ -13,6 +13,7 @@ mutant: no-floor
 
 arms:
 - name: imperative-killed
+  rolloutsMayBeStuck: true
   steps:
   - ctl: create -f ../careful/controller-long-hook.yaml
   - await: {controller: {name: kubia-v1, available: 3}}
@@ -35,6 +36,7 @@ arms:
     within: 1s
 
 - name: imperative-cut-off
+  rolloutsMayBeStuck: true
   steps:
   - ctl: create -f ../careful/controller-long-hook.yaml
   - await: {controller: {name: kubia-v1, available: 3}}

@@ -9,6 +9,7 @@ explain: |
   is replaced. In the `holds` arm, the ConfigMap is optional.
 arms:
 - name: fails
+  rolloutsMayBeStuck: true
   steps:
   - apply:
     - &config

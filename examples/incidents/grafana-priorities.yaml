@@ -63,6 +63,7 @@ arms:
   - that: {failedRequests: ">=20"}
 
 - name: holds
+  rolloutsMayBeStuck: true
   steps:
   - apply:
     - apiVersion: scheduling.k8s.io/v1

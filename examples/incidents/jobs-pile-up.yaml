@@ -9,6 +9,7 @@ explain: |
   which stalls a rollout in the same namespace. The `holds` arm starts no Job while another one is running.
 arms:
 - name: fails
+  rolloutsMayBeStuck: true
   steps:
   - apply: &shop
     - apiVersion: v1

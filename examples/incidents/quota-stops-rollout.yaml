@@ -9,6 +9,7 @@ explain: |
   The `holds` arm has a quota large enough for a second set of pods.
 arms:
 - name: fails
+  rolloutsMayBeStuck: true
   steps:
   - apply:
       apiVersion: v1

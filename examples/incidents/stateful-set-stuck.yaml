@@ -9,6 +9,7 @@ explain: |
   The `holds` arm deletes the broken pod after restoring the old image.
 arms:
 - name: fails
+  rolloutsMayBeStuck: true
   steps:
   - apply: &database
     - apiVersion: v1

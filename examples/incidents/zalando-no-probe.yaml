@@ -43,6 +43,7 @@ arms:
   - that: {failedRequests: ">=20"}
 
 - name: holds
+  rolloutsMayBeStuck: true
   steps:
   - apply:
     - *service

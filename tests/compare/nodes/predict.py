@@ -74,7 +74,9 @@ def predict(squall: Path, scenario: Scenario, app: Path | None = None, *, late: 
             {"name": f"{REPOSITORY}:{tag}", **({"process": {"command": [str(app), tag]}} if app else entry)}
             for tag, entry in scenario.images.items()
         ],
-        "arms": [{"name": "main", "clientsMayFail": True, "steps": [*setup, *steps, history]}],
+        "arms": [
+            {"name": "main", "clientsMayFail": True, "rolloutsMayBeStuck": True, "steps": [*setup, *steps, history]},
+        ],
     }
     seeds = range(1, 1 + (SEEDS if scenario.has_race and not app else 1))
     backend = "processes" if app else "simulation"

@@ -28,6 +28,7 @@ limit: 5m
 cluster: {{links: {links}, nodes: 1}}
 arms:
 - name: main
+  rolloutsMayBeStuck: true
   steps:
   - apply:
       apiVersion: v1

@@ -66,6 +66,7 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
             steps,
             expect: vec![expectation(rollout_complete(Some(image))), expectation(pods)],
             clients_may_fail: false,
+            rollouts_may_be_stuck: false,
             never_fewer: Vec::new(),
         }],
         faults_may_miss: true,

@@ -195,6 +195,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
             steps,
             expect: Vec::new(),
             clients_may_fail: false,
+            rollouts_may_be_stuck: false,
             never_fewer: Vec::new(),
         }],
         faults_may_miss: true,

@@ -69,6 +69,7 @@ impl Subject {
             steps: vec![Step::Client(Client::new(steps, timeout)), Step::until(settled.clone(), SETTLE)],
             expect: Vec::new(),
             clients_may_fail: false,
+            rollouts_may_be_stuck: true,
             never_fewer: Vec::new(),
         };
         let usual = ClusterConfig { lean: true, late_services: true, ..ClusterConfig::default() };

@@ -87,6 +87,8 @@ impl Update {
         let steps: Vec<Step> = arm.steps.split_off(start).into_iter().flat_map(flatten).collect();
         let within = scenario.limit;
         let (name, expect) = (arm.name.clone(), std::mem::take(&mut arm.expect));
+        // A sweep judges by itself what a fault has left unfinished.
+        arm.rollouts_may_be_stuck = true;
         let setup = Scenario { faults_may_miss: true, arms: vec![arm], ..scenario.clone() };
         let client = Client { optional: true, repair: steps.clone(), ..Client::new(steps, within) };
         let (settled, timed_for) = (Condition::Settled, ClientKind::Commands);
@@ -176,6 +178,7 @@ impl Update {
                 steps: vec![deployed.clone(), Step::Load(StartLoad { load, within }), loaded.clone()],
                 expect: Vec::new(),
                 clients_may_fail: false,
+                rollouts_may_be_stuck: true,
                 never_fewer: Vec::new(),
             }
         }));

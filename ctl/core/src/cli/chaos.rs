@@ -28,7 +28,7 @@ pub enum ChaosCommand {
     /// Run scenarios on temporary clusters and report a verdict
     #[command(after_help = examples_below(
         "Exit codes: 0 for pass, 1 for fail (a check failed), 3 for degraded (all checks passed, but client requests \
-         failed), 4 for inconclusive.",
+         failed or a rollout is stuck), 4 for inconclusive.",
         &[
             "chaos run client-interrupted --report out.html",
             "chaos run my-scenario.yaml -o json",

@@ -30,7 +30,8 @@ const RESTART: &str = "{fault: {kill: apiserver-0}, for: 2s}, {sleep: 10s}, {ctl
 fn scenario(steps: &str, images: &str) -> Scenario {
     let cluster = "{apiservers: 1, controllerManagers: 1, nodes: 2, links: false}";
     let text = format!(
-        "{{name: a, title: b, explain: c, cluster: {cluster}, images: [{images}], arms: [{{name: d, steps: [{steps}]}}]}}"
+        "{{name: a, title: b, explain: c, cluster: {cluster}, images: [{images}], \
+         arms: [{{name: d, rolloutsMayBeStuck: true, steps: [{steps}]}}]}}"
     );
     Scenario::read(&text, "a.yaml", Path::new(".")).unwrap()
 }

@@ -9,4 +9,5 @@ mod pod_faults;
 mod request_path;
 #[cfg(target_os = "linux")]
 mod seeds;
+mod stuck_rollouts;
 mod sweeps;

@@ -100,7 +100,7 @@ async fn fault_follows_new_pods_and_the_report_names_the_stuck_rollout() {
         .await;
         assert_eq!(record["verdict"]["unfinished"], json!([]));
     }
-    let record = passes("{ctl: set image deployment/web main=NO_SUCH_IMAGE}, {sleep: 3s}").await;
+    let record = simulate("{ctl: set image deployment/web main=NO_SUCH_IMAGE}, {sleep: 3s}").await;
     let stuck = &record["verdict"]["unfinished"][0];
     assert!(stuck["workload"] == "deployment/web" && stuck["obstacle"].is_string(), "{stuck}");
 }

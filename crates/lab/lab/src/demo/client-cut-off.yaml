@@ -5,6 +5,7 @@ explain: |
   its network when the second of three new pods is requested. Only the Deployment finishes its update.
 arms:
 - name: rolling-update
+  rolloutsMayBeStuck: true
   steps:
   - ctl: create -f ../careful/controller.yaml
   - await: {controller: {name: kubia-v1, available: 3}}

@@ -131,7 +131,7 @@ pub fn section(record: &Record) -> String {
                     @for reason in &verdict.reasons { li { (badge(reason.outcome)) " " (reason.text) } }
                 }
             }
-            @for rollout in &verdict.unfinished { p.degraded { b { (rollout.namespace) ": " } (prose(&rollout.to_string())) } }
+            @for rollout in verdict.tolerated_rollouts() { p.degraded { b { (rollout.namespace) ": " } (prose(&rollout.to_string())) } }
             @if let Some(judgement) = &verdict.referee { (violations(judgement, journal)) }
             (failed_requests(record))
             (availability_tables(verdict))

@@ -18,10 +18,11 @@ pub fn text(record: &Record) -> String {
     let mut lines = vec![headline(record)];
     lines.extend(record.verdict.reasons.iter().map(|reason| format!("  {}: {}", reason.outcome, reason.text)));
     lines.extend(side_by_side(&updates(record)));
-    if !record.verdict.unfinished.is_empty() {
+    let unfinished = record.verdict.tolerated_rollouts();
+    if !unfinished.is_empty() {
         lines.push(String::new());
     }
-    lines.extend(record.verdict.unfinished.iter().map(|rollout| format!("  NOTE: {}: {rollout}", rollout.namespace)));
+    lines.extend(unfinished.iter().map(|rollout| format!("  NOTE: {}: {rollout}", rollout.namespace)));
     for arm in &record.arms {
         lines.push(String::new());
         lines.extend(arm_lines(record, arm));

@@ -66,6 +66,7 @@ mod record;
 mod run;
 mod simulation;
 mod state;
+mod stuck;
 pub mod timeline;
 mod view;
 mod wakeups;

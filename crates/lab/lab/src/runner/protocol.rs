@@ -83,7 +83,7 @@ wire_struct! {
     SandboxFlags { allow_network, no_sandbox }
     Continuation { scenario, dir, ending }
     Scenario { name, title, explain, cluster, limit, settle, mutant, arms, faults_may_miss, images, dir }
-    Arm { name, namespace, steps, expect, clients_may_fail, never_fewer }
+    Arm { name, namespace, steps, expect, clients_may_fail, rollouts_may_be_stuck, never_fewer }
 
     Record {
         scenario, title, explain, version, timing, mutant, backend, seed, history_hash, ready_seconds, seconds,

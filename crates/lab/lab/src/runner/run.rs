@@ -27,7 +27,7 @@ use super::options::{Backend, FAST_TIMING_DIVISOR, RunOptions};
 use super::program_logs::ProgramLog;
 use super::record::Record;
 use super::state::{Observer, Runner};
-use super::{blind_spots, cpu, differences, leaders, simulation, zombies};
+use super::{blind_spots, cpu, differences, leaders, simulation, stuck, zombies};
 use crate::scenario::Scenario;
 
 /// The directory of the cluster, within that of the run.
@@ -104,6 +104,7 @@ impl StartedRun {
             terms: &observed.terms,
             cpu: &observed.cpu,
         });
+        verdict.add_reasons(stuck::reasons(scenario, &observed.arms, &verdict.unfinished));
         let blind_spots = blind_spots::touched(scenario, &observed.arms, &faults, &history);
         let doubt = |text: &String| Reason { outcome: Outcome::Inconclusive, text: text.clone() };
         verdict.add_reasons(blind_spots.iter().map(doubt).collect());
@@ -165,6 +166,7 @@ async fn observe(run: StartedRun, scenario: &Scenario, options: &RunOptions) -> 
         (Some(meter), Err(error)) => return Err(cpu::explain(error, &meter.finish().await)),
         (_, arms) => arms?,
     };
+    options.cancel.run_until_cancelled(stuck::wait_for_rollouts(&runner.state_reader, scenario, &arms)).await;
     wait_for_cleanup(&runner.state_reader, scenario.settle).await;
     let agreed = wait_for_agreement(&runner.client, scenario.settle).await;
     let checked = match requests_result {

@@ -179,6 +179,8 @@ pub struct Arm {
     pub expect: Vec<Expectation>,
     /// Whether failed client requests are expected in this arm and do not degrade the verdict.
     pub clients_may_fail: bool,
+    /// Whether the arm may end with a stuck rollout without degrading the verdict.
+    pub rollouts_may_be_stuck: bool,
     /// The minimum numbers of ready pods that workloads must keep.
     pub never_fewer: Vec<Floor>,
 }

@@ -84,6 +84,9 @@ struct ArmForm {
     /// Whether failed client requests are expected in this arm and do not degrade the verdict.
     #[serde(default)]
     clients_may_fail: bool,
+    /// Whether the arm may end with a stuck rollout without degrading the verdict.
+    #[serde(default)]
+    rollouts_may_be_stuck: bool,
     /// The minimum numbers of ready pods that workloads must keep.
     #[serde(default)]
     never_fewer: Vec<Floor>,
@@ -191,8 +194,8 @@ fn validate_arm(form: ArmForm, cluster: &ClusterConfig, dir: &Path) -> Result<Ar
         validator.check_condition(&expectation.condition).map_err(|problem| (at, problem))?;
         expect.push(expectation);
     }
-    let ArmForm { name, namespace, clients_may_fail, never_fewer, .. } = form;
-    Ok(Arm { name, namespace, steps, expect, clients_may_fail, never_fewer })
+    let ArmForm { name, namespace, clients_may_fail, rollouts_may_be_stuck, never_fewer, .. } = form;
+    Ok(Arm { name, namespace, steps, expect, clients_may_fail, rollouts_may_be_stuck, never_fewer })
 }
 
 #[cfg(test)]

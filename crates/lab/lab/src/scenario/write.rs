@@ -34,6 +34,7 @@ fn arm(arm: &Arm) -> Value {
         "steps": arm.steps,
         "expect": (!arm.expect.is_empty()).then_some(&arm.expect),
         "clientsMayFail": arm.clients_may_fail.then_some(true),
+        "rolloutsMayBeStuck": arm.rollouts_may_be_stuck.then_some(true),
         "neverFewer": (!arm.never_fewer.is_empty()).then_some(&arm.never_fewer),
     })
 }

@@ -41,7 +41,7 @@ pub use overload::{around, explains_timeout};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use squall_collections::Order;
-pub use unfinished::{Unfinished, pending_work};
+pub use unfinished::{Unfinished, pending_work, unfinished_rollouts};
 
 use crate::evidence::{
     ArmRecord, CheckerResults, CpuSample, DecidedBy, ExpectationResult, FaultRecord, LeaderRole, LeaderTerm, Problem,
@@ -58,7 +58,7 @@ const WHOLE_RUN: RangeInclusive<Duration> = Duration::ZERO..=Duration::MAX;
 pub enum Outcome {
     /// All checks passed, no client request failed, and each Service under load always had a ready pod.
     Pass,
-    /// All checks passed, but client requests failed or a Service under load temporarily had no ready pod.
+    /// All checks passed, but client requests failed, a Service under load temporarily had no ready pod, or a rollout is stuck.
     Degraded,
     /// The run proves nothing: a fault had no effect, a change was not recorded, or the machine was too busy.
     Inconclusive,
@@ -119,7 +119,7 @@ pub struct Verdict {
     pub dips: Vec<Dip>,
     /// The periods in which a Service under load had no ready endpoint, and their causes.
     pub outages: Vec<Outage>,
-    /// The rollouts that had not finished at the end. They do not affect the outcome, because a scenario may intend them.
+    /// The rollouts that had not finished at the end. A stuck one degrades the outcome, unless its arm expects that.
     pub unfinished: Vec<Unfinished>,
     /// The revision and hash of the final state that all apiservers share.
     pub agreed: Option<(u64, String)>,
@@ -129,6 +129,12 @@ pub struct Verdict {
 }
 
 impl Verdict {
+    /// Returns the unfinished rollouts that are not among the reasons.
+    #[must_use]
+    pub fn tolerated_rollouts(&self) -> Vec<&Unfinished> {
+        self.unfinished.iter().filter(|rollout| !self.reasons.contains(&Reason::from(*rollout))).collect()
+    }
+
     /// Adds reasons, and updates the outcome.
     pub fn add_reasons(&mut self, reasons: Vec<Reason>) {
         self.reasons.extend(reasons);
@@ -245,7 +251,7 @@ pub fn compute_verdict(evidence: Evidence<'_>) -> (Verdict, History) {
         checked: checked.filter(|checked| checked.acknowledged > 0),
         dips,
         outages,
-        unfinished: unfinished::rollouts(&end),
+        unfinished: unfinished_rollouts(&end),
         agreed: agreed.map(|(revision, hash)| (revision, format!("{hash:016x}"))),
         cpu: overload::worst(evidence.cpu, Duration::ZERO),
     };

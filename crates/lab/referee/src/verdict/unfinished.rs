@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 
 use schemars::JsonSchema;
 use serde::Serialize;
+use squall_api::apps::v1::ReplicaSet;
 use squall_api::core::v1::Pod;
 use squall_api::kinds::is_pod_ready;
 use squall_api::metav1::v1::ObjectMeta;
@@ -43,9 +44,10 @@ struct Progress<'a> {
 }
 
 /// Returns the rollouts that have not finished, with those that `rolling-update` has left half done.
-pub fn rollouts(world: &World) -> Vec<Unfinished> {
+#[must_use]
+pub fn unfinished_rollouts(world: &World) -> Vec<Unfinished> {
     let is_unfinished = |progress: &Progress<'_>| !progress.is_complete() || progress.awaits_client();
-    workloads(world).filter(is_unfinished).map(|progress| progress.describe(world)).collect()
+    workloads(world).chain(argo_updates(world)).filter(is_unfinished).map(|progress| progress.describe(world)).collect()
 }
 
 /// Describes something that the controllers or the kubelets have yet to do in a namespace, or else in any.
@@ -130,6 +132,28 @@ fn workloads(world: &World) -> impl Iterator<Item = Progress<'_>> {
     deployments.chain(stateful_sets).chain(daemon_sets).chain(controllers)
 }
 
+/// Returns the Argo Rollouts that try to finish an update. A pause or an abort is what their strategy asks for.
+fn argo_updates(world: &World) -> impl Iterator<Item = Progress<'_>> {
+    let is_updating = |it: &&ArgoRollout| matches!(it.phase.as_str(), "Progressing" | "Degraded") && !it.is_aborted;
+    world.argo_rollouts().filter(is_updating).map(|it| {
+        let sum = |count: &dyn Fn(&ReplicaSet) -> i32| {
+            world.sets_of(&it.metadata.uid).map(count).fold(0, i32::saturating_add)
+        };
+        let is_newest = |set: &ReplicaSet| set.metadata.labels.get(ArgoRollout::HASH_LABEL) == Some(&it.current_hash);
+        Progress {
+            kind: "rollout",
+            meta: &it.metadata,
+            observed_generation: it.observed_generation,
+            desired: it.replicas.try_into().unwrap_or(i32::MAX),
+            exempt: 0,
+            total: sum(&|set| set.status.replicas),
+            updated: sum(&|set| if is_newest(set) { set.status.replicas } else { 0 }),
+            available: sum(&|set| set.status.available_replicas),
+            obstacle: (it.phase == "Degraded").then_some(it.message.as_str()),
+        }
+    })
+}
+
 impl Progress<'_> {
     fn is_complete(&self) -> bool {
         self.observed_generation >= self.meta.generation
@@ -146,12 +170,15 @@ impl Progress<'_> {
         let owners = world.sets_of(&meta.uid).map(|set| &set.metadata.uid).chain([&meta.uid]);
         let of_pod = owners.flat_map(|owner| world.active_pods_of(owner)).find_map(|pod| pod_obstacle(world, pod));
         let of_client = self.awaits_client().then_some("only `rolling-update` can continue it");
+        // Only a Deployment reports in its status that its pods are rejected.
+        let rejection = world.warnings_about(&meta.uid).find(|event| total < desired && event.reason == "FailedCreate");
+        let of_event = rejection.map(|event| event.message.as_str());
         let newest = if updated == total { String::new() } else { format!(", {updated} of the newest version") };
         Unfinished {
             namespace: meta.namespace.clone(),
             workload: format!("{kind}/{}", meta.name),
             state: format!("{total} of {desired} pods{newest}, {available} available"),
-            obstacle: of_pod.or_else(|| self.obstacle.or(of_client).map(str::to_owned)),
+            obstacle: of_pod.or_else(|| self.obstacle.or(of_event).or(of_client).map(str::to_owned)),
         }
     }
 }

@@ -83,6 +83,7 @@ impl Plan {
             steps: vec![Step::Application(Application { file: file.clone() })],
             expect: Vec::new(),
             clients_may_fail: false,
+            rollouts_may_be_stuck: true,
             never_fewer: Vec::new(),
         };
         let parts =

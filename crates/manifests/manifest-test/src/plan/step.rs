@@ -27,7 +27,7 @@ pub const DEPLOYED: &str = "all is deployed";
 /// check. Checks can then share one simulation of those steps.
 pub const STARTED: &str = "all has started";
 
-/// Returns an arm whose failed requests do not fail the scenario.
+/// Returns an arm whose failed requests and stuck rollouts do not fail the scenario.
 pub fn arm(name: String, namespace: &str, steps: Vec<Step>) -> Arm {
     Arm {
         name,
@@ -35,6 +35,7 @@ pub fn arm(name: String, namespace: &str, steps: Vec<Step>) -> Arm {
         steps,
         expect: Vec::new(),
         clients_may_fail: true,
+        rollouts_may_be_stuck: true,
         never_fewer: Vec::new(),
     }
 }
