@@ -86,6 +86,8 @@ impl SecretValues {
             settings.filter(|(name, value)| is_credential_name(name) || mask_credentials(value) != *value);
         values.extend(credentials.map(|(_, value)| value));
         let mut masker = Masker::new(&values, &names);
+        // A chart that cannot be rendered may repeat a value in its error.
+        [&sources.flags, &sources.untracked_values].into_iter().flatten().for_each(|text| masker.add_input(text));
         documents().filter(|_| !values.is_empty()).for_each(|document| masker.add_input_fields(&document.json));
         Self { masker }
     }

@@ -5,7 +5,7 @@ const MAX_DIGITS: usize = 3;
 const UNITS: [&str; 11] = ["", "%", "Gi", "Ki", "Mi", "h", "m", "min", "ms", "s", "x"];
 /// The most letters in a word of a sentence, or in a part of a name like `minReadySeconds`.
 const MAX_LETTERS: usize = 15;
-/// The fewest letters in a later part of such a name. Random letters rarely have only parts of this length.
+/// The fewest letters in an inner part of such a name. Random letters rarely have only parts of this length.
 const MIN_PART_LETTERS: usize = 3;
 
 /// Returns whether `text` has the form of one word, such as `seconds`, `Ready`, `PASS` or `preStop`.
@@ -14,15 +14,12 @@ pub fn is_word(text: &str) -> bool {
         return text.len() <= MAX_LETTERS;
     }
     // The first letter of each part is cut off.
-    let rest = text.strip_prefix(|letter: char| letter.is_ascii_alphabetic());
-    rest.is_some_and(|rest| {
-        rest.split(|letter: char| letter.is_ascii_uppercase()).enumerate().all(|(index, part)| {
-            let letters = part.len().saturating_add(1);
-            part.bytes().all(|byte| byte.is_ascii_lowercase())
-                && letters <= MAX_LETTERS
-                && (index == 0 || letters >= MIN_PART_LETTERS)
-        })
-    })
+    let Some(rest) = text.strip_prefix(|letter: char| letter.is_ascii_alphabetic()) else { return false };
+    let parts = Vec::from_iter(rest.split(|letter: char| letter.is_ascii_uppercase()));
+    let mut inner_parts = parts.iter().skip(1).rev().skip(1);
+    parts.iter().all(|part| part.len() < MAX_LETTERS && part.bytes().all(|byte| byte.is_ascii_lowercase()))
+        && inner_parts.all(|part| part.len().saturating_add(1) >= MIN_PART_LETTERS)
+        && !rest.ends_with(|letter: char| letter.is_ascii_uppercase())
 }
 
 /// Returns whether `text` is one character, or a small number such as `5`, `30s` or `v2`.
@@ -39,7 +36,7 @@ mod tests {
     #[test]
     fn words_and_small_numbers_are_told_from_other_texts() {
         for (texts, expected) in [
-            ("seconds,Ready,PASS,preStop,terminationGracePeriodSeconds,5,503,30s,256Mi,25%,v2,1.5", true),
+            ("seconds,Ready,PASS,pullsIn,terminationGracePeriodSeconds,5,503,30s,256Mi,25%,v2,1.5", true),
             ("hunter2,open the door,my-password,qZxTw,qzjxkvwfpgqzjxkv,k9Z,4711,1.2.3,12ab", false),
         ] {
             assert_eq!(texts.split(',').find(|text| (is_word(text) || is_trivial(text)) != expected), None);
