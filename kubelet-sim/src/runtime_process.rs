@@ -42,6 +42,7 @@ async fn serve_with_proxy(node: &str, flags: &RuntimeFlags, config: &RuntimeConf
     let settings = &flags.proxy;
     let (cidr, tls) = settings.pod_cidr.zip(settings.tls()).context("--pod-cidr and a certificate are required")?;
     let range = PodRange::from_cidr(cidr).map_err(anyhow::Error::msg)?;
+    squall_server::ports::set_node_address(range.node());
     let (timing, apiservers, link_port) = (Timing::of(settings.timing), &settings.apiserver, settings.link_port);
     let client = node_client(apiservers, &tls, link_port)?;
     let (recorder, recording) = Recorder::new(client.clone(), "kubelet", node);

@@ -87,6 +87,7 @@ pub(crate) fn node_client(apiservers: &[String], tls: &TlsFlags, link_port: Opti
 async fn run(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let timing = Timing::of(flags.timing);
     let range = PodRange::from_cidr(flags.pod_cidr).map_err(anyhow::Error::msg)?;
+    squall_server::ports::set_node_address(range.node());
     let (name, socket) =
         flags.node.as_deref().zip(flags.runtime.as_deref()).context("--node and --runtime are required")?;
     let client = create_client(&flags)?;

@@ -113,6 +113,44 @@ async fn cluster_survives_host_partition_failure_and_replacement() {
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
 }
 
+#[tokio::test]
+async fn probes_and_services_do_not_reach_another_program_on_the_port_of_a_pod() {
+    if !require("root and iproute2, to create network namespaces", can_create_hosts()) {
+        return;
+    }
+    let (scratch, ctl) = Scratch::new().unwrap();
+    let hosts = Hosts::new(&["alpha", "beta"], scratch.path(), ctl.binary().parent().unwrap()).unwrap();
+    let mut others = Vec::new();
+    for port in [8080, 9090] {
+        others.push(hosts.start("beta", &format!("exec python3 -m http.server {port} 2> other-{port}.log")).unwrap());
+        wait_on_host(&hosts, "beta", &format!("curl -sS http://127.0.0.1:{port}/own"), |_| true).await;
+    }
+    fs::write(scratch.path().join("hosts.yaml"), hosts_yaml(&[("alpha", 1), ("beta", 2)])).unwrap();
+    let plan = ctl.succeed("cluster plan --hosts hosts.yaml").await.unwrap().stdout;
+    let _joined = run_plan(&hosts, &plan, "alpha").await.unwrap();
+    wait_on_host(&hosts, "alpha", &format!("{CTL} get nodes"), ready(2)).await;
+
+    for (name, port) in [("right", 8080), ("wrong", 9090)] {
+        let container = format!("{{name: a, image: 'luksa/kubia:v1', readinessProbe: {{httpGet: {{port: {port}}}}}}}");
+        let pod = format!(
+            "{{apiVersion: v1, kind: Pod, metadata: {{name: {name}, labels: {{app: {name}}}}}, \
+             spec: {{nodeName: node-1, containers: [{container}]}}}}"
+        );
+        fs::write(scratch.path().join("pod.yaml"), pod).unwrap();
+        hosts.succeed("alpha", &format!("{CTL} create -f pod.yaml")).await.unwrap();
+    }
+    hosts.succeed("alpha", &format!("{CTL} expose pod right --port 80 --target-port 8080")).await.unwrap();
+    let request = format!("curl -sS http://$({CTL} get svc right -o jsonpath='{{.spec.clusterIP}}')/");
+    for host in ["alpha", "beta"] {
+        wait_on_host(&hosts, host, &request, |text| text.contains("running in pod right")).await;
+    }
+    wait_on_host(&hosts, "alpha", &format!("{CTL} describe pod wrong"), |text| text.contains("probe failed")).await;
+    for port in [8080, 9090] {
+        let log = fs::read_to_string(scratch.path().join(format!("other-{port}.log"))).unwrap();
+        assert!(!log.contains("GET / "), "{log}");
+    }
+}
+
 /// The first host is the only founder, so only members that joined later can tell that it has run before.
 #[tokio::test]
 async fn reinstalled_host_stays_out_until_it_is_replaced() {

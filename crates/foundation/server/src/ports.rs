@@ -5,13 +5,18 @@
 //! certificates keep the original address. Each side asks the kernel when it binds or connects, so no table can go stale.
 //!
 //! The question is a `bind` that never listens. The other program sees no connection.
+//!
+//! The pods of a cluster on several hosts have the same problem, because their addresses are local to their host. Only
+//! that host can ask its kernel, so the other hosts try the substitute first.
 
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::sync::OnceLock;
 use std::time::Duration;
 
 use squall_platform::is_simulated;
 use squall_platform::net::{BACKLOG, TcpListener, TcpSocket, TcpStream};
+use squall_platform::process::ProcessLocal;
 
 /// The port of every apiserver.
 pub const API_PORT: u16 = 6443;
@@ -33,6 +38,11 @@ const UNUSED: Ipv4Addr = Ipv4Addr::new(127, FIRST_NETWORK - 1, 0, 1);
 /// Another process may be testing the address that [`hold`] binds, which takes a moment.
 const HOLD_ATTEMPTS: usize = 200;
 const HOLD_RETRY_DELAY: Duration = Duration::from_millis(5);
+/// The lowest third byte of the addresses of nodes and pods. Services lie below it.
+const FIRST_NODE: u8 = 64;
+
+/// The first two bytes of the cluster's addresses, if this process belongs to a node.
+static NODE_NETWORK: ProcessLocal<OnceLock<[u8; 2]>> = ProcessLocal::new(OnceLock::new);
 
 /// Why a cluster cannot use a port.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +72,20 @@ pub const fn is_cluster_address(ip: IpAddr) -> bool {
     matches!(ip, IpAddr::V4(ip) if matches!(ip.octets(), [127, FIRST_NETWORK..=u8::MAX, _, _]))
 }
 
+/// Declares that this process belongs to the node with this address. It can then tell the pods of a cluster on several
+/// hosts from the hosts themselves, where a server may rightly listen on all addresses.
+pub fn set_node_address(node: Ipv4Addr) {
+    let [first, second, ..] = node.octets();
+    NODE_NETWORK.get_or_init(|| [first, second]);
+}
+
+/// Returns whether an address is that of a pod in a cluster on several hosts. The address of a node ends in 1.
+fn is_routed_pod(ip: IpAddr) -> bool {
+    let IpAddr::V4(ip) = ip else { return false };
+    let [first, second, FIRST_NODE..=u8::MAX, 2..=u8::MAX] = ip.octets() else { return false };
+    !ip.is_loopback() && !is_simulated() && NODE_NETWORK.get() == Some(&[first, second])
+}
+
 /// Returns the sockets that may serve an address, in order of preference.
 pub fn candidates(address: SocketAddr) -> impl Iterator<Item = SocketAddr> {
     let port = u32::from(address.port());
@@ -75,7 +99,8 @@ fn substitute_count(address: SocketAddr) -> u32 {
     match address.ip() {
         _ if is_simulated() || address.port() == 0 => 0,
         ip if is_cluster_address(ip) => SUBSTITUTES,
-        // In a multi-host cluster, a client cannot know which ports are taken on the host of a pod.
+        // A client on another host cannot know which ports are taken, so each substitute costs it a round trip.
+        ip if is_routed_pod(ip) => 1,
         ip => u32::from(!ip.is_loopback() && !ip.is_unspecified() && address.port() < FIRST_UNPRIVILEGED),
     }
 }
@@ -166,9 +191,17 @@ pub async fn connect_with<S, F>(address: SocketAddr, connect: impl Fn(SocketAddr
 where
     F: Future<Output = io::Result<S>>,
 {
-    let is_local = substitute_count(address) > 0 && address.ip().is_loopback();
+    let mut is_local = substitute_count(address) > 0 && address.ip().is_loopback();
+    let mut order = Vec::from_iter(candidates(address));
+    if is_routed_pod(address.ip()) {
+        is_local = TcpSocket::bind((address.ip(), 0).into()).is_ok();
+        if !is_local {
+            // If the pod listens on the substitute, another program may have the original port.
+            order.reverse();
+        }
+    }
     let mut refusal = rustix::io::Errno::CONNREFUSED.into();
-    for candidate in candidates(address) {
+    for candidate in order {
         if is_local && Obstacle::of(candidate.port()).is_some() {
             continue;
         }
@@ -227,6 +260,20 @@ mod tests {
             ("10.0.0.1:6443", &[6443]),
         ] {
             assert_eq!(ports_of(address), ports, "{address}");
+        }
+    }
+
+    #[test]
+    fn node_knows_the_pods_of_all_hosts() {
+        set_node_address([10, 77, 64, 1].into());
+        for (ip, is_pod) in [
+            ("10.77.64.2", true),
+            ("10.77.90.7", true),
+            ("10.77.65.1", false),
+            ("10.77.0.9", false),
+            ("10.78.64.2", false),
+        ] {
+            assert_eq!(ports_of(&format!("{ip}:8080")).contains(&48_080), is_pod, "{ip}");
         }
     }
 
