@@ -26,7 +26,7 @@ mod webhook;
 pub use ctl::{Ctl, Output};
 pub use lab::Lab;
 pub use processes::{Scratch, running_members};
-pub use requirements::{require, require_for, require_some};
+pub use requirements::{require, require_for, require_namespaces, require_some};
 pub use rest::Rest;
 pub use squall_checkers::traffic::{Tally, Traffic};
 pub use squall_client::wait_for;

@@ -20,6 +20,13 @@ pub fn require(what: &str, is_available: bool) -> bool {
     require_for(std::thread::current().name().unwrap_or("unnamed test"), what, is_available)
 }
 
+/// Calls [`require`] for the namespaces that the program of `explore` or of a `run` step needs.
+#[must_use]
+pub fn require_namespaces() -> bool {
+    let tried = std::process::Command::new("unshare").args(["--map-root-user", "--net", "true"]).status();
+    require("user namespaces", tried.is_ok_and(|status| status.success()))
+}
+
 /// Like [`require`], for a test whose thread does not have its name.
 #[must_use]
 #[expect(clippy::panic, reason = "a panic fails the calling test")]

@@ -6,7 +6,7 @@
 #![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use serde_json::Value;
-use squall_tests::{Ctl, Output, Scratch};
+use squall_tests::{Ctl, Output, Scratch, require_namespaces};
 
 use crate::SERIAL;
 
@@ -46,6 +46,9 @@ arms:
 
 #[tokio::test]
 async fn user_controller_can_be_the_target_of_faults() {
+    if !require_namespaces() {
+        return;
+    }
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_dir(dir.path()).unwrap();

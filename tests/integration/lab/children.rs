@@ -7,7 +7,7 @@ use std::fs;
 use rustix::process::Signal;
 use squall_api::Kind;
 use squall_tests::processes::{processes_in, send_signal, wait_for_no_processes_in};
-use squall_tests::{Ctl, Lab, Scratch, holds, wait_for};
+use squall_tests::{Ctl, Lab, Scratch, holds, require_namespaces, wait_for};
 
 /// Creates a directory with a scenario of these steps and with `program.sh`. The command's `TMPDIR` is `tmp` in it.
 fn project(steps: &str, script: &str) -> (Scratch, Ctl) {
@@ -24,6 +24,9 @@ fn project(steps: &str, script: &str) -> (Scratch, Ctl) {
 
 #[tokio::test]
 async fn killed_run_leaves_no_descendants() {
+    if !require_namespaces() {
+        return;
+    }
     let steps = "{ctl: get pods --watch, as: watcher}, {run: sh program.sh, as: mine}, {sleep: 10m}";
     let script = "env -i sleep 600 & timeout 600 sleep 600 & setsid sh -c 'touch started; sleep 600' & wait";
     for args in ["chaos run scenario.yaml", "explore --clusters 1 -- sh program.sh"] {
@@ -39,6 +42,9 @@ async fn killed_run_leaves_no_descendants() {
 
 #[tokio::test]
 async fn controller_reaches_no_other_cluster_and_leaves_nothing() {
+    if !require_namespaces() {
+        return;
+    }
     let other = Lab::with_size(1, 1, 0).await.unwrap();
     let script = r#"
         $CTL --kubeconfig "$HOME/.kube/config" create configmap by-home && echo home-is-own >> seen
@@ -75,6 +81,9 @@ async fn controller_reaches_no_other_cluster_and_leaves_nothing() {
 
 #[tokio::test]
 async fn step_cannot_name_another_cluster_on_either_backend() {
+    if !require_namespaces() {
+        return;
+    }
     let kubeconfig = "{current-context: a, contexts: [{name: a, context: {cluster: a}}], \
                       clusters: [{name: a, cluster: {server: 'https://127.0.0.1:1'}}]}";
     for (step, backend, expected) in [

@@ -185,7 +185,7 @@ async fn load_reaches_every_service_type_and_exited_program_fails_its_arm() {
         app("clusterIP: None, "),
         app(""),
     );
-    let run = workdir_with(&text).run_on_processes("chaos run mine.yaml").await;
+    let run = workdir_with(&text).run_on_processes("chaos run mine.yaml --no-sandbox").await;
     assert_verdict(&run, "fail", &["dead: a step failed: the program mine exited with 3: no settings"]);
     let reasons = reasons(&run.records[0]);
     assert!(["plain", "headless", "ingress"].iter().all(|arm| !reasons.contains(arm)), "{reasons}");

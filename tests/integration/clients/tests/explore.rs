@@ -9,8 +9,8 @@ use std::process::Stdio;
 use futures_util::future::join_all;
 use rustix::process::Signal;
 use serde_json::Value;
-use squall_tests::Ctl;
 use squall_tests::processes::send_signal;
+use squall_tests::{Ctl, require_namespaces};
 use tokio::io::{AsyncBufReadExt, BufReader};
 
 const DEFINITION: &str = "
@@ -80,6 +80,9 @@ impl Project {
 
 #[tokio::test]
 async fn first_thirty_plans_find_all_three_bugs() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("order");
     project.write("explore.yaml", &format!("run: ./herder {}{STEPS}", PLANS.map(|(bug, ..)| bug).join(" ")));
     let (code, report) = project.explore(&["--plans", "30", "--no-shrink"]).await;
@@ -94,6 +97,9 @@ async fn first_thirty_plans_find_all_three_bugs() {
 
 #[tokio::test]
 async fn fixed_operator_passes_with_a_crd_too_large_for_client_side_apply() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("fixed");
     let description = format!("description: {}, type: object", "x".repeat(300_000));
     project.write("crd.yaml", &DEFINITION.replace("type: object", &description));
@@ -106,6 +112,9 @@ async fn fixed_operator_passes_with_a_crd_too_large_for_client_side_apply() {
 
 #[tokio::test]
 async fn explore_works_without_config_and_shrinks_failures() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("found");
     let (code, report) = project.explore(&["./herder", "no-owner", "--settle-time", "600ms", "--plans", "2"]).await;
     assert!(code == 1 && report["findings"][0]["rule"] == "left-over", "{report:#}");
@@ -123,6 +132,9 @@ async fn explore_works_without_config_and_shrinks_failures() {
 
 #[tokio::test]
 async fn interrupted_run_says_that_its_finding_is_unconfirmed() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("interrupted");
     let [.., (bug, plan, rule)] = PLANS;
     project.write("explore.yaml", &format!("run: ./herder {bug}{STEPS}"));
@@ -139,6 +151,9 @@ async fn interrupted_run_says_that_its_finding_is_unconfirmed() {
 
 #[tokio::test]
 async fn shard_reports_merge_into_one_report() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("shards");
     project.ctl.succeed("explore ./herder records-late --settle-time 600ms --idle-timeout 2s --new").await.unwrap();
     let mut plans = Vec::new();
@@ -156,6 +171,9 @@ async fn shard_reports_merge_into_one_report() {
 
 #[tokio::test]
 async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_error() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("lines");
     let cases = [
         (&["./missing"][..], "starting \""),
@@ -182,6 +200,9 @@ async fn controller_that_fails_lacks_permission_or_never_settles_gets_clear_erro
 
 #[tokio::test]
 async fn controller_that_does_not_start_working_is_shown_with_its_requests() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("idle");
     project.write("explore.yaml", "run: ./herder\nsteps: [create configmap other]\nsettleTime: 600ms");
     let (code, report) = project.explore(&[]).await;
@@ -218,6 +239,9 @@ arms:
 
 #[tokio::test]
 async fn scenario_injects_faults_into_single_requests_of_any_client() {
+    if !require_namespaces() {
+        return;
+    }
     let project = Project::new("scenario");
     project.write("api.yaml", SCENARIO);
     let output = project.ctl.succeed("chaos run api.yaml").await.unwrap();

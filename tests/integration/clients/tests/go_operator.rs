@@ -11,7 +11,7 @@ use std::sync::LazyLock;
 
 use kube::config::Kubeconfig;
 use serde_json::Value;
-use squall_tests::{Ctl, Lab, Rest, require_some, wait_for};
+use squall_tests::{Ctl, Lab, Rest, require_namespaces, require_some, wait_for};
 
 const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
@@ -148,6 +148,9 @@ async fn go_operator_reconciles_with_own_rbac_across_leader_crash() {
 
 #[tokio::test]
 async fn explore_detects_go_operator_that_drops_errors_or_outlives_its_lease() {
+    if !require_namespaces() {
+        return;
+    }
     let Some(program) = require_some("Go", OPERATOR_BINARY.as_ref()) else { return };
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
     std::fs::create_dir_all(dir.join("config/webhook")).unwrap();

@@ -107,7 +107,6 @@ impl ArmRunner {
         let arm = self.arm.clone();
         let state = self.state.clone();
         if state.has_programs {
-            self.launcher.check_sandbox().await?;
             // The program may be Argo's controller.
             argo::disable_controller(&state.runner.client)
                 .await

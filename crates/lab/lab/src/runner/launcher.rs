@@ -85,15 +85,6 @@ impl Launcher {
         wait_for_exit(process, &line, Exit::Success).await
     }
 
-    /// Fails if this machine cannot run the programs of `run` steps. That is no failure of the scenario.
-    pub async fn check_sandbox(&self) -> anyhow::Result<()> {
-        let runner = &self.state.runner;
-        match runner.client_options.access.sandbox.isolates_network() && !squall_platform::is_simulated() {
-            true => runner.cluster.lock().await.check_network_isolation(),
-            false => Ok(()),
-        }
-    }
-
     /// Starts a user's program in the background.
     pub async fn run_program(&mut self, Run { args, name, service_account }: &Run) -> anyhow::Result<()> {
         self.count += 1;

@@ -28,7 +28,7 @@ use super::program_logs::ProgramLog;
 use super::record::Record;
 use super::state::{Observer, Runner};
 use super::{blind_spots, cpu, differences, leaders, simulation, stuck, zombies};
-use crate::scenario::Scenario;
+use crate::scenario::{Arm, Scenario, Step};
 
 /// The directory of the cluster, within that of the run.
 pub const CLUSTER_DIRECTORY: &str = "cluster";
@@ -249,6 +249,12 @@ pub(super) async fn start_cluster(scenario: &Scenario, run_options: &RunOptions)
         ..Options::default()
     };
     let mut cluster = Cluster::create(&run_options.dir.join(CLUSTER_DIRECTORY), options, Lifetime::Attached)?;
+    let has_programs = scenario.arms.iter().flat_map(Arm::all_steps).any(|step| matches!(step, Step::Run(_)));
+    if has_programs && run_options.backend == Backend::Processes && run_options.client.access.sandbox.isolates_network()
+    {
+        // In a step, this error would count as a failure of the scenario.
+        cluster.check_network_isolation()?;
+    }
     cluster.set_recovery(config.recovery)?;
     cluster.start_all()?;
     let client = cluster.client()?;
