@@ -44,17 +44,17 @@ read_settings() {
 # Runs kubectl with those settings. With --request-timeout, it would ignore the service account of a pod.
 # shellcheck disable=SC2154
 kube() (
-    export KUBERC=off KUBECONFIG="${env_KUBECONFIG:-${KUBECONFIG-}}"
+    export KUBERC=off
     IFS=,
     for group in $env_HELM_KUBEASGROUPS; do set -- "$@" --as-group="$group"; done
     set -- "$@" -n "$env_HELM_NAMESPACE" --context="$env_HELM_KUBECONTEXT" --server="$env_HELM_KUBEAPISERVER" \
         --as="$env_HELM_KUBEASUSER" --certificate-authority="$env_HELM_KUBECAFILE" \
         --tls-server-name="$env_HELM_KUBETLS_SERVER_NAME" --insecure-skip-tls-verify="$env_HELM_KUBEINSECURE_SKIP_TLS_VERIFY"
-    [ -n "$env_HELM_KUBETOKEN" ] || exec kubectl "$@"
+    [ -n "$env_HELM_KUBETOKEN" ] || exec kubectl "$@" --kubeconfig="${env_KUBECONFIG-}"
     # Other users could read a token on the command line, so kubectl gets it from a login plugin.
     api=client.authentication.k8s.io/v1beta1
     export LOGIN="{\"apiVersion\": \"$api\", \"kind\": \"ExecCredential\", \"status\": {\"token\": \"$env_HELM_KUBETOKEN\"}}"
-    KUBECONFIG=/dev/fd/3:${KUBECONFIG:-${HOME-}/.kube/config} exec kubectl "$@" --user=helm-deploy 3<<END
+    KUBECONFIG=/dev/fd/3:${env_KUBECONFIG:-${KUBECONFIG:-${HOME-}/.kube/config}} exec kubectl "$@" --user=helm-deploy 3<<END
 users: [{name: helm-deploy, user: {exec: {apiVersion: $api, command: printenv, args: [LOGIN]}}}]
 END
 )
@@ -147,7 +147,7 @@ trap 'exit 1' HUP INT TERM
 [ -z "$creates_namespace" ] || refusal=$(printf 'apiVersion: v1\nkind: Namespace\nmetadata: {name: "%s", labels: {name: "%s"}}' \
     "$env_HELM_NAMESPACE" "$env_HELM_NAMESPACE" | kube create --validate=false -f - 2>&1 >/dev/null) || true
 # This write makes every older run that still waits fail. It is never repeated, because a newer run may have arrived since.
-on_lease apply --server-side --field-manager=helm-deploy --validate=false -f - <<END || fail "cannot write lease/$lease. ${refusal-}"
+on_lease apply --server-side --field-manager=helm-deploy --validate=false -f - <<END || fail "cannot write lease/$lease${refusal:+; $refusal}"
 apiVersion: coordination.k8s.io/v1
 kind: Lease
 metadata: {name: "$lease", annotations: {newest-run: "$me"}}

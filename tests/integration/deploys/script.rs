@@ -8,19 +8,24 @@ const DEPLOY: &str = "sh helm-deploy.sh web chart --set";
 /// The values of a version whose hook never ends, so that Helm waits until its timeout.
 const ENDLESS: &str = "hook=pre-upgrade,seconds=100000";
 
-/// The functions of a [`Check::Live`]. After `outage`, each request of the script fails until the file `down` is removed.
+/// The functions of a [`Check::Live`]. After `outage`, the kubectl in `flaky` fails until the file `down` is removed. The
+/// one in `counted` also counts its calls.
 const FUNCTIONS: &str = r#"
     export HELM_DEPLOY_LEASE_SECONDS=12
     deploy() { sh helm-deploy.sh web chart --set "$@"; }
     state() { helm status web | sed -n 's/^STATUS: //p'; }
     live() { kubectl get configmap web -o jsonpath={.data.version}; }
+    holder() { kubectl get lease helm-deploy-web -o jsonpath={.spec.holderIdentity}; }
     hold() { kubectl patch lease helm-deploy-web --type=merge -p "{\"spec\": {\"holderIdentity\": \"$1\"}}"; }
-    wait_for() { for _ in $(seq 600); do "$@" && return; sleep 0.1; done; false; }
-    helm_of() { ps -o stat= -p "$(pgrep -P $1 -x helm)" | grep -q "$2"; }
+    wait_for() { end=$(($(date +%s) + 60)); until "$@"; do [ $(date +%s) -lt $end ] || return; sleep 0.2; done; }
+    is_suspended() { ps -o stat= -p "$(pgrep -P $1 -x helm)" | grep -q T; }
     wrap() { mkdir -p $1; printf '#!/bin/sh\nreal=%s\n%s\n' "$(command -v kubectl)" "$2" >$1/kubectl; chmod +x $1/kubectl; }
     wrap flaky '[ ! -e down ] && exec $real "$@"'
+    wrap counted 'echo >>calls; exec flaky/kubectl "$@"'
+    has_calls() { [ $(wc -l <calls) -ge $1 ]; }
     outage() { touch down; }
-    rm -f down log *.log"#;
+    trap 'rm -f down; pkill -KILL -P $$ || true' EXIT
+    rm -f log *.log; : >calls"#;
 
 /// What shows a safeguard.
 #[derive(Clone, Copy)]
@@ -73,8 +78,11 @@ async fn peer_that_renews_its_lease_is_excluded() {
 
 #[tokio::test]
 async fn run_that_outlasts_its_lease_is_not_taken_over() {
-    let start = endless_deploy("--timeout 30s");
-    let steps = format!("{start}; deploy version=3; wait $run || true; grep 'pre-upgrade hooks failed' log");
+    let start = endless_deploy("");
+    let steps = format!(
+        "{start}; PATH=$PWD/counted:$PATH {DEPLOY} version=3 2>newer.log & newer=$!
+        wait_for has_calls 10; grep \"waiting for $(holder),\" newer.log; kill $run; wait $newer; [ $(live) = v3 ]"
+    );
     assert_needed(Check::Live(&steps), &[("|| unchanged=0 changed_at", "|| changed_at")]).await;
 }
 
@@ -128,14 +136,12 @@ async fn lost_response_does_not_lose_the_lease() {
 
 #[tokio::test]
 async fn outage_suspends_helm_and_cancels_neither_it_nor_its_rollback() {
-    let start = endless_deploy("--atomic --timeout 20s");
+    let start = endless_deploy("--atomic --timeout 30s");
     let steps = format!(
-        "{start}; PATH=$PWD/flaky:$PATH {DEPLOY} version=3 2>newer.log & newer=$!
-        wait_for grep -q waiting newer.log; outage; wait_for helm_of $run T
-        has_outlasted_lease() {{ [ $(grep -c . polls) -gt 20 ]; }}; wait_for has_outlasted_lease; rm down
+        "{start}; PATH=$PWD/counted:$PATH {DEPLOY} version=3 2>newer.log & newer=$!
+        wait_for grep -q waiting newer.log; outage; : >calls; wait_for has_calls 8; is_suspended $run; rm down
         wait $run || true; grep 'has been rolled back' log; wait $newer; [ $(live) = v3 ]"
     );
-    let steps = format!(r#": >polls; wrap flaky '[ ! -e down ] && exec $real "$@"; echo $1 >>polls; false'; {steps}"#);
     let edits = [(r#"kill -STOP "$helm""#, "true"), (r#"kill -STOP "$helm""#, "exit")];
     assert_needed(Check::Live(&steps), &edits).await;
 }
@@ -145,7 +151,7 @@ async fn run_gives_up_after_a_long_outage() {
     let start = endless_deploy("--timeout 20s");
     let steps = format!(
         "export HELM_DEPLOY_OUTAGE_SECONDS=1; {start}; outage
-        wait_for grep -q 'cannot be renewed' log || {{ kill -KILL $run; false; }}; ! wait $run"
+        wait_for grep -q 'cannot be renewed' log; ! wait $run"
     );
     assert_needed(Check::Live(&steps), &[("-lt $((safe + patience))", "-ge 0")]).await;
 }
@@ -154,8 +160,8 @@ async fn run_gives_up_after_a_long_outage() {
 async fn run_that_has_lost_its_lease_stops_writing() {
     let start = endless_deploy("--atomic --timeout 20s");
     let steps = format!(
-        "export HELM_DEPLOY_OUTAGE_SECONDS=20; {start}; outage; deploy version=3; rm down
-        wait $run || true; grep 'killing Helm, because lease/helm-deploy-web is lost' log; [ $(live) = v3 ]"
+        "{start}; outage; deploy version=3; rm down
+        wait_for grep -q 'is lost' log; wait $run || true; [ $(live) = v3 ]; [ $(state) = deployed ]"
     );
     assert_needed(Check::Live(&steps), &[("&& echo lost", "")]).await;
 }
@@ -177,7 +183,7 @@ async fn signalled_run_keeps_its_lease_until_helm_has_cleaned_up() {
     let start = endless_deploy("--timeout 60s");
     let steps = format!(
         r#"{start}; kill $run; wait $run || [ $? = 1 ]
-        [ "$(state)" = failed ]; [ -z "$(kubectl get lease helm-deploy-web -o jsonpath={{.spec.holderIdentity}})" ]"#
+        [ "$(state)" = failed ]; [ -z "$(holder)" ]"#
     );
     let edits = [(r#"kill "$helm""#, r#"kill -KILL "$helm""#), (r#"set_holder /spec/holderIdentity "$me" """#, "true")];
     assert_needed(Check::Live(&steps), &edits).await;
