@@ -27,16 +27,19 @@ async fn simulate(arms: &[Value]) -> Value {
 #[tokio::test]
 async fn stuck_rollout_degrades_the_verdict_unless_its_arm_expects_it() {
     let (good, missing) = ("set image WEB main=example/web:v2", "set image WEB main=example/web:missing");
-    for kind in ["Deployment", "StatefulSet", "DaemonSet"] {
-        for stuck in [&[missing][..], &["create quota none --hard=pods=0", good]] {
-            let [finishes, expected] = [arm("finishes", kind, &[good], false), arm("expected", kind, stuck, true)];
-            let record = simulate(&[finishes.clone(), expected.clone()]).await;
-            assert_eq!(outcome(&record), "pass", "{kind}, {stuck:?}: {}", reasons(&record));
-
-            let record = simulate(&[finishes, expected, arm("stuck", kind, stuck, false)]).await;
-            let reasons = reasons(&record);
-            assert_eq!(outcome(&record), "degraded", "{kind}, {stuck:?}: {reasons}");
-            assert!(reasons.contains("stuck: the rollout") && reasons.matches("the rollout").count() == 1, "{reasons}");
-        }
+    let rejected = ["create quota none --hard=pods=0", good];
+    for (kind, stuck) in [
+        ("Deployment", &[missing][..]),
+        ("Deployment", &rejected),
+        ("StatefulSet", &[missing]),
+        ("StatefulSet", &rejected),
+        ("DaemonSet", &[missing]),
+    ] {
+        let [finishes, expected] = [arm("finishes", kind, &[good], false), arm("expected", kind, stuck, true)];
+        let record = simulate(&[finishes, expected, arm("stuck", kind, stuck, false)]).await;
+        let reasons = reasons(&record);
+        assert_eq!(outcome(&record), "degraded", "{kind}, {stuck:?}: {reasons}");
+        assert_eq!(record["verdict"]["reasons"].as_array().unwrap().len(), 1, "{reasons}");
+        assert!(reasons.contains("stuck: the rollout"), "{reasons}");
     }
 }

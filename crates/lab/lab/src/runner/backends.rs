@@ -83,7 +83,9 @@ impl Pods for Backends {
         self.reader.with_state(|world| {
             // As on the nodes, no policy selects a pod in the host's network.
             let server = member(world, self.pod(world, address.ip()).filter(|pod| !pod.spec.host_network)?);
-            let pods: Vec<Member> = world.active_pods().map(|pod| member(world, pod)).collect();
+            // A pod can always reach itself, which says nothing about its users.
+            let pods = world.active_pods().map(|pod| member(world, pod)).filter(|other| other.pod != server.pod);
+            let pods: Vec<Member> = pods.collect();
             let mut users = self.users.lock();
             if users.is_none() {
                 let allowed = User::all_of(&server, address.port(), &policies, &pods);
