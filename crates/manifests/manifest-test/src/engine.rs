@@ -28,6 +28,7 @@ use squall_why::masking::Origin;
 
 pub use self::outcome::{Outcome, TargetOutcome};
 pub use self::split::select_shard;
+use crate::acceptance::accept;
 use crate::agreement::Agreement;
 use crate::application::{ApplicationResult, old_version};
 use crate::check::Check;
@@ -36,7 +37,6 @@ use crate::history::History;
 use crate::observation::Behavior;
 use crate::options::{Options, Selection};
 use crate::plan::{Batch, Setup, Variant};
-use crate::project::accept;
 use crate::rule::Proof;
 use crate::runner::{Progress, ProgressCallback, Purpose, Runner};
 use crate::schedule::{self, Job, SeedLimits, Subject, merge};

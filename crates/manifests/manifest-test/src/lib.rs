@@ -28,6 +28,7 @@
 //! [`test()`] drives steps 3 and 4. Otherwise, I/O happens only in `project`, `history`, `real_images`, `runner`, `cache`, `cause`,
 //! `derived` and `edit`. [`manual`] renders the documentation of each check and rule.
 
+mod acceptance;
 mod agreement;
 mod application;
 mod baseline;

@@ -1,8 +1,8 @@
 //! The project file, `squall.yaml`: what to test, what is known about the apps and the cluster, and which findings to
 //! ignore.
 
-mod acceptance;
 mod errors;
+mod ignore;
 mod template;
 #[cfg(test)]
 mod tests;
@@ -23,8 +23,7 @@ use squall_manifest_files::repository::Repository;
 use squall_manifest_files::sources::{self, Command, HelmOptions, OldTree, Request};
 use squall_manifest_model::{Assumptions, Availability, ClusterShape, Facts, Model, replace_cluster_block};
 
-pub use self::acceptance::Ignore;
-pub(crate) use self::acceptance::accept;
+pub use self::ignore::Ignore;
 pub use self::template::{WORKFLOW, coverage, template};
 use crate::real_images::RealImages;
 use crate::rule::Rule;

@@ -8,10 +8,10 @@ use squall_manifest_model::Model;
 use squall_objects::ObjectId;
 
 use super::{TargetOutcome, subject};
+use crate::acceptance::accept;
 use crate::check::Check;
 use crate::finding::{Finding, Remedy, Severity, Standing};
 use crate::options::Options;
-use crate::project::accept;
 use crate::rules;
 use crate::runner::{Purpose, Runner};
 use crate::schedule::{self, merge};

@@ -6,12 +6,13 @@ use squall_referee::evidence::CauseKind;
 
 use super::problem::problems;
 use super::*;
+use crate::acceptance::accept;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::fixtures::target;
 use crate::observation::Observation;
 use crate::observation::fixtures::{behavior, losing};
-use crate::project::{Project, accept};
+use crate::project::Project;
 use crate::rules;
 
 /// Returns the manifests of a server without a `preStop` hook or a PodDisruptionBudget. If `host` is not empty, they

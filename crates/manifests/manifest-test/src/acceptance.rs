@@ -1,28 +1,11 @@
 //! The findings that the project file accepts, under `ignore` or under `availability`.
 
-use schemars::JsonSchema;
-use serde::{Deserialize, Deserializer, de};
 use squall_manifest_model::{Availability, Model};
 
 use crate::finding::{Finding, Severity, Status};
-use crate::harm;
 use crate::observation::Behavior;
-use crate::rule::Rule;
-use crate::rules;
-
-/// Findings that the user has decided to accept.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
-pub struct Ignore {
-    /// The rule of the findings.
-    pub rule: Rule,
-    /// The name or `namespace/name` of the workload; without it, the entry matches any workload.
-    pub workload: Option<String>,
-    /// Why the findings are acceptable.
-    #[serde(deserialize_with = "read_reason")]
-    #[schemars(extend("pattern" = r"\S"))]
-    pub reason: String,
-}
+use crate::project::Ignore;
+use crate::{harm, rules};
 
 /// Marks a finding as ignored if the project file accepts it. `behaviors` holds what the checks observed, by workload
 /// index.
@@ -43,9 +26,4 @@ pub fn accept(ignores: &[Ignore], model: &Model, behaviors: &[Behavior], finding
             finding.status = Status::Ignored(reason.to_owned());
         }
     }
-}
-
-fn read_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-    let reason = String::deserialize(deserializer)?;
-    if reason.trim().is_empty() { Err(de::Error::custom("an ignored finding needs a reason")) } else { Ok(reason) }
 }
