@@ -182,6 +182,7 @@ const JSON_CODE: &[&str] = &[
     "manifest-test/src/plan",
     "manifest-test/src/report",
     // A credential can be in an object of any kind.
+    "manifest-test/src/derived.rs",
     "manifest-test/src/redaction.rs",
     // An upgrade patches each object of the old version.
     "manifest-test/src/upgrade/admission.rs",
