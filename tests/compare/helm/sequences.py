@@ -50,7 +50,7 @@ USERS: list[tuple[str, dict[str, str]]] = [
 ]
 DELETE_POLICIES = ["before-hook-creation", "before-hook-creation,hook-succeeded", "hook-succeeded"]
 CREATIONS = ["", "", "--create-namespace", "--create-namespace=true"]
-FLAGS = ["--wait", "ATOMIC", "--cleanup-on-fail", "--reuse-values", "--no-hooks", "--description -nightly", "-o json"]
+FLAGS = ["--wait", "ATOMIC", "--cleanup-on-fail", "--reuse-values", "--no-hooks", "--description --dry-run", "-o json"]
 # These are made between two deploys, as an autoscaler or a person would make them.
 OUTSIDE_CHANGES: list[tuple[str, Manifest]] = [
     ("StatefulSet", {"spec": {"replicas": 10}}),
