@@ -27,7 +27,7 @@ pub fn install_tools() -> Step {
 
 pub fn formatting() -> Step {
     // A macro declares the modules of the rules, so `cargo fmt` does not find them.
-    let rules = "rustfmt --edition 2024 --check crates/manifests/manifest-test/src/rules/*/mod.rs";
+    let rules = "rustfmt --edition 2024 --check squall/test/manifest-test/src/rules/*/mod.rs";
     Step::new("formatting", ["cargo fmt --all -- --check", rules])
 }
 

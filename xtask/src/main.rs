@@ -30,7 +30,7 @@ const USAGE: &str = r#"usage: ./check [COMMAND | DIRECTORY...]
                   simulations and fuzzing
   build           only compiles the optimized binaries and suites
   suites NAME...  only these suites, on an optimized build
-  DIRECTORY       the lints and tests of the crates in a directory, such as crates/manifests, and its rule cases
+  DIRECTORY       the lints and tests of the crates in a directory, such as squall/test, and its rule cases
 
 "cluster" and "quick" need only Rust and a C compiler. "cluster --portable" tests the configuration of macOS."#;
 

@@ -58,8 +58,8 @@ fn package(dir: &str) -> &str {
     match dir {
         "tests/integration/clients" => "client-tests",
         "ctl/core" => "ctl-core",
-        "tests/compare/etcd" => "compare-etcd",
-        "tests/compare/kwok" => "compare-kwok",
+        "squall/bench/etcd" => "compare-etcd",
+        "squall/bench/kwok" => "compare-kwok",
         other => other.rsplit('/').next().unwrap_or(other),
     }
 }
@@ -93,8 +93,7 @@ fn crate_dependencies_match_architecture_doc() {
 
 #[test]
 fn groups_of_crates_depend_only_on_lower_groups() {
-    let layers =
-        ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "workload", "why", "lab", "manifests"];
+    let layers = ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "workload", "why", "lab"];
     let layer = |directory: &str| {
         let group = directory.strip_prefix("crates/")?.split('/').next()?;
         Some(layers.iter().position(|layer| *layer == group).unwrap_or_else(|| panic!("{group} is in no layer")))
@@ -119,7 +118,7 @@ const CHECKED_ARITHMETIC_CRATES: [&str; 16] = [
     "crates/foundation/journal",
     "crates/kubernetes/kubeconfig",
     "crates/foundation/names",
-    "crates/why/remote",
+    "squall/remote",
     "crates/data-plane/sandbox",
     "crates/foundation/server",
     "crates/data-plane/sim-shell",
@@ -142,7 +141,7 @@ fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
         text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
-    let exempt = ["squall/lite", "crates/lab/bench", "crates/lab/explore", "crates/lab/sweep", "crates/lab/ui"];
+    let exempt = ["squall/lite", "squall/bench", "squall/explore", "crates/lab/sweep", "crates/lab/ui"];
     for (name, uses) in crate_table() {
         if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
             assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");
@@ -193,7 +192,7 @@ const JSON_CODE: &[&str] = &[
 
 #[test]
 fn json_appears_only_where_objects_are_read_patched_or_written() {
-    let crates = root().join("crates/manifests");
+    let crates = root().join("squall/test");
     let is_test = |path: &Path| {
         ["tests.rs", "properties.rs", "schemas.rs", "table.rs"].iter().any(|end| path.to_string_lossy().ends_with(end))
     };
@@ -279,7 +278,7 @@ fn each_fault_and_each_invariant_is_in_its_list() {
 
 #[test]
 fn each_rule_is_registered_and_named_only_inside_rules() {
-    let dir = root().join("crates/manifests/manifest-test/src/rules");
+    let dir = root().join("squall/test/manifest-test/src/rules");
     let pages = files_with_extension(&dir, "md");
     let modules: BTreeSet<&str> = pages.iter().filter_map(|page| page.parent()?.file_name()?.to_str()).collect();
     let registry = fs::read_to_string(dir.join("mod.rs")).unwrap();
@@ -297,7 +296,7 @@ fn each_rule_is_registered_and_named_only_inside_rules() {
     let forbidden: Vec<String> = ids.map(|id| format!("{id:?}")).chain(comparisons.map(str::to_owned)).collect();
     let is_outside = |path: &PathBuf| !path.starts_with(&dir) && !path.to_string_lossy().ends_with("tests.rs");
     for path in
-        ["crates/manifests/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside)
+        ["squall/test/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside)
     {
         let code = production_code(&path);
         let found = forbidden.iter().find(|text| code.contains("rule") && code.contains(*text));

@@ -38,8 +38,8 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("crates/lab/lab/src/host.rs", ".output()", "a short message of Squall's own program"),
     ("crates/lab/lab/src/simulator.rs", "wait_with_output", "the results of Squall's own simulator"),
     ("crates/lab/ui/src/actions/controls.rs", ".output()", "a short message of Squall's own program"),
-    ("crates/manifests/manifest-files/src/sources", ".output()", "`Invocation::output` has a limit"),
-    ("crates/why/remote/src/login/plugin.rs", "read_to_end", "the reader is a `Take`"),
+    ("squall/test/manifest-files/src/sources", ".output()", "`Invocation::output` has a limit"),
+    ("squall/remote/src/login/plugin.rs", "read_to_end", "the reader is a `Take`"),
 ];
 
 /// The ends of the paths of modules that are compiled only for tests.

@@ -12,7 +12,7 @@ use super::image;
 use crate::{Ctl, Output};
 
 /// The directory with one subdirectory for each rule, relative to the repository.
-pub const RULES_DIR: &str = "crates/manifests/manifest-test/src/rules";
+pub const RULES_DIR: &str = "squall/test/manifest-test/src/rules";
 /// The file that is tested in a case that is a directory.
 const MAIN_FILE: &str = "manifest.yaml";
 

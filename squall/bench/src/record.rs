@@ -191,7 +191,7 @@ mod tests {
         let json = serde_json::to_value(record(&[2.0], 5.0)).unwrap();
         let expected = serde_json::json!({"name": "puts", "unit": "a second", "rounds": [5.0]});
         assert_eq!(json["tables"][0]["figures"][1], expected);
-        let stored: Record = serde_json::from_str(include_str!("../../../../tests/data/fixtures/cost.json")).unwrap();
+        let stored: Record = serde_json::from_str(include_str!("../../../tests/data/fixtures/cost.json")).unwrap();
         assert_eq!(stored.find("cost", "CPU of creating 1,000 pods").unwrap().unit, Unit::RatioToReference);
         assert_eq!(serde_json::from_str::<Unit>("\"furlongs\"").unwrap(), Unit::Unknown);
     }

@@ -285,7 +285,7 @@ mod tests {
 
     #[test]
     fn startup_table_replaces_same_rows_in_manual() {
-        let page = include_str!("../../../../docs/reference/evidence.md");
+        let page = include_str!("../../../docs/reference/evidence.md");
         let mut table = Table { name: Benchmark::Startup.name(), reference_seconds: Vec::new(), metrics: Vec::new() };
         for multi_node in [false, true] {
             let report = startup::Report {

@@ -5,7 +5,7 @@
 //! etcd, and KWOK simulates its kubelets.
 //!
 //! Run `cargo build --release`, then `cargo run --release -p squall-compare-kwok -- --programs DIR`. The first command
-//! is needed because this benchmark looks for Squall's binaries next to its own binary. `tests/compare/kwok/programs.sh
+//! is needed because this benchmark looks for Squall's binaries next to its own binary. `squall/bench/kwok/programs.sh
 //! DIR` builds the Kubernetes binaries.
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line benchmark prints its results")]

@@ -3,7 +3,7 @@
 # It needs Go, 6 GiB of disk and twenty minutes.
 set -euo pipefail
 here=$(cd "$(dirname "$0")" && pwd)
-. "$here/../../upstream/control-plane/programs.sh"
+. "$here/../../../tests/upstream/control-plane/programs.sh"
 mkdir -p "${1:?usage: programs.sh DIR}"
 dir=$(cd "$1" && pwd)
 work=$(mktemp -d)

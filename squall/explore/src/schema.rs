@@ -20,7 +20,7 @@ pub enum Scalar {}
 
 /// Returns the path of a published schema.
 pub fn path(file: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs/reference/schemas").join(file)
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/reference/schemas").join(file)
 }
 
 /// Returns the schema of `T`, as input or as output.

@@ -18,7 +18,7 @@ use crate::observation::{Behavior, Observation, StartFailure};
 use crate::rules;
 use crate::upgrade::Transition;
 
-const GENERATED: &str = "<!-- Generated from crates/manifests/manifest-test/src. \
+const GENERATED: &str = "<!-- Generated from squall/test/manifest-test/src. \
     To update: UPDATE_EXPECT=1 cargo test -p squall-manifest-test -->\n\n";
 
 const RULES_INTRODUCTION: &str = "\
