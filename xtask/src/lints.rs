@@ -68,7 +68,7 @@ fn scripts_of_the_web_ui() -> Step {
     let lines = ["page", "player"].map(|script| {
         format!(
             "target/typescript/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --target es2022 \
-             --lib es2022,dom,dom.iterable crates/lab/ui/assets/stage.js crates/lab/ui/assets/{script}.js"
+             --lib es2022,dom,dom.iterable crates/ui/assets/stage.js crates/ui/assets/{script}.js"
         )
     });
     let tsc = Need::provided("TypeScript", "test -x target/typescript/node_modules/.bin/tsc");

@@ -43,7 +43,7 @@ async fn demo_passes_and_reports_its_figures() {
 #[cfg_attr(debug_assertions, ignore = "run ./check suites slow_simulations")]
 async fn simulated_slow_takeover_loses_no_request() {
     let pause = "  - {fault: {pause: controller-standby}, for: 3500ms}\n  - ctl: set image";
-    let scenario = include_str!("../../../crates/lab/lab/src/demo/demo.yaml")
+    let scenario = include_str!("../../../crates/lab/src/demo/demo.yaml")
         .replace("../careful", "careful")
         .replace("  - ctl: set image", pause);
     assert!(scenario.contains(pause));

@@ -91,37 +91,22 @@ fn crate_dependencies_match_architecture_doc() {
     }
 }
 
-#[test]
-fn groups_of_crates_depend_only_on_lower_groups() {
-    let layers = ["foundation", "api", "client", "cluster", "kubernetes", "data-plane", "workload", "why", "lab"];
-    let layer = |directory: &str| {
-        let group = directory.strip_prefix("crates/")?.split('/').next()?;
-        Some(layers.iter().position(|layer| *layer == group).unwrap_or_else(|| panic!("{group} is in no layer")))
-    };
-    let table = crate_table();
-    for (name, uses) in table.iter().filter(|(name, _)| layer(name).is_some()) {
-        for used in table.keys().filter(|other| uses.contains(package(other))) {
-            assert!(layer(used) <= layer(name), "{name} must not depend on {used}");
-        }
-    }
-}
-
 /// The crates that do arithmetic on untrusted input.
 const CHECKED_ARITHMETIC_CRATES: [&str; 16] = [
     "apiserver",
     "controller-manager",
     "crates/api",
-    "crates/foundation/cel",
+    "crates/cel",
     "crates/client",
-    "crates/data-plane/edge",
-    "crates/data-plane/image",
-    "crates/foundation/journal",
-    "crates/kubernetes/kubeconfig",
-    "crates/foundation/names",
+    "crates/edge",
+    "crates/image",
+    "crates/journal",
+    "crates/kubeconfig",
+    "crates/names",
     "squall/remote",
-    "crates/data-plane/sandbox",
-    "crates/foundation/server",
-    "crates/data-plane/sim-shell",
+    "crates/sandbox",
+    "crates/server",
+    "crates/sim-shell",
     "kubelet-sim",
     "proto",
 ];
@@ -136,12 +121,12 @@ fn crates_with_untrusted_input_lint_arithmetic() {
 
 #[test]
 fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
-    let settings = text("crates/foundation/platform/components.clippy.toml");
+    let settings = text("crates/platform/components.clippy.toml");
     let missing: Vec<_> =
         text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
-    let exempt = ["squall/lite", "squall/bench", "squall/explore", "crates/lab/sweep", "crates/lab/ui"];
+    let exempt = ["squall/lite", "squall/bench", "squall/explore", "crates/sweep", "crates/ui"];
     for (name, uses) in crate_table() {
         if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
             assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");
@@ -159,9 +144,9 @@ fn no_import_cycles_between_directories() {
 
 #[test]
 fn no_import_cycles_between_the_files_of_squall_test_and_squall_why() {
-    let of_test = ["manifests/manifest-files", "manifests/manifest-model", "manifests/manifest-test"];
-    for name in of_test.into_iter().chain(["why/why", "why/remote", "lab/remedy"]) {
-        let cycles = Graph::read(&root().join("crates").join(name).join("src")).cycles_between_files();
+    let of_test = ["squall/test/manifest-files", "squall/test/manifest-model", "squall/test/manifest-test"];
+    for name in of_test.into_iter().chain(["crates/why", "squall/remote", "crates/remedy"]) {
+        let cycles = Graph::read(&root().join(name).join("src")).cycles_between_files();
         assert!(cycles.is_empty(), "{name}:\n{}", cycles.join("\n"));
     }
 }
@@ -259,12 +244,12 @@ fn listed_modules(path: &str) -> BTreeSet<String> {
 #[test]
 fn each_fault_and_each_invariant_is_in_its_list() {
     assert_eq!(
-        files_with("crates/lab/lab/src/faults", "\nimpl FaultKind for "),
-        listed_modules("crates/lab/lab/src/faults/mod.rs")
+        files_with("crates/lab/src/faults", "\nimpl FaultKind for "),
+        listed_modules("crates/lab/src/faults/mod.rs")
     );
     assert_eq!(
-        files_with("crates/lab/referee/src/invariants", "\npub const RULE: Rule"),
-        listed_modules("crates/lab/referee/src/invariants/mod.rs")
+        files_with("crates/referee/src/invariants", "\npub const RULE: Rule"),
+        listed_modules("crates/referee/src/invariants/mod.rs")
     );
     let page = text("docs/reference/crash-lab.md");
     for invariant in invariants::ALL {
