@@ -1,9 +1,9 @@
-//! The `squall` binary: everything in [`squall_lite`], with the full command line.
+//! The `squall` binary: everything in [`squall_ctl`], with the full command line.
 
 use std::process::ExitCode;
 
-use squall_lite::Build;
+use squall_ctl::Build;
 
 fn main() -> ExitCode {
-    squall_lite::main(Build { cli: squall_ctl::main, application_driver: Some(squall_application::DRIVER) })
+    squall_ctl::main(Build { cli: squall_commands::main, application_driver: Some(squall_application::DRIVER) })
 }

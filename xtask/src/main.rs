@@ -70,6 +70,6 @@ fn packages_in(directory: &Path) -> Vec<String> {
 #[test]
 fn directory_has_its_own_package_and_those_one_level_below() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    assert_eq!(packages_in(&root.join("ctl")), ["squall-ctl", "squall-ctl-core"]);
+    assert_eq!(packages_in(&root.join("ctl")), ["squall-ctl", "squall-ctl-commands"]);
     assert!(packages_in(&root.join("docs")).is_empty() && packages_in(&root.join("missing")).is_empty());
 }

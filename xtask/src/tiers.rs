@@ -59,7 +59,7 @@ impl Tier {
         let cargo_test = || Stage::of([Step::new("cargo test", ["cargo test --locked --no-fail-fast"])]);
         let stages = match self {
             Self::Cluster => vec![cluster("")],
-            Self::PortableCluster => vec![cluster("--features squall-lite/portable -- simulated:: demo_passes")],
+            Self::PortableCluster => vec![cluster("--features squall-ctl/portable -- simulated:: demo_passes")],
             Self::Quick => vec![cargo_test(), build, run],
             Self::Default => {
                 let lints = lints::all().into_iter().chain([lints::go_with_kubernetes()]);

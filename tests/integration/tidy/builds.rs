@@ -20,7 +20,7 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
 
 #[test]
 fn ctl_does_not_compile_the_tools() {
-    let packages = packages(&["--package=squall-lite", "--edges=normal"]);
+    let packages = packages(&["--package=squall-ctl", "--edges=normal"]);
     let has = |name: &str| packages.iter().any(|package| package.starts_with(&format!("squall-{name}")));
     assert!(has("apiserver"));
     for name in ["application", "bench", "explore", "manifest", "remote"] {
@@ -31,8 +31,7 @@ fn ctl_does_not_compile_the_tools() {
 #[test]
 fn cargo_test_reuses_the_build_of_cargo_run() {
     let name = |package: &str| package.split('|').next().map(str::to_owned);
-    let in_ctl: BTreeSet<_> =
-        packages(&["--package=squall-lite", "--edges=no-dev"]).iter().map(|it| name(it)).collect();
+    let in_ctl: BTreeSet<_> = packages(&["--package=squall-ctl", "--edges=no-dev"]).iter().map(|it| name(it)).collect();
     let mut different = &packages(&["--edges=no-dev"]) - &packages(&[]);
     different.retain(|package| in_ctl.contains(&name(package)));
     assert!(different.is_empty(), "a test needs more features; enable them in Cargo.toml: {different:#?}");

@@ -57,7 +57,7 @@ fn crate_table() -> BTreeMap<String, BTreeSet<String>> {
 fn package(dir: &str) -> &str {
     match dir {
         "tests/integration/clients" => "client-tests",
-        "ctl/core" => "ctl-core",
+        "ctl/commands" => "ctl-commands",
         "squall/bench/etcd" => "compare-etcd",
         "squall/bench/kwok" => "compare-kwok",
         other => other.rsplit('/').next().unwrap_or(other),
@@ -126,7 +126,7 @@ fn crates_that_run_in_a_simulation_cannot_bypass_the_platform() {
         text("clippy.toml").lines().filter(|line| !settings.contains(line)).map(str::to_owned).collect();
     assert!(missing.is_empty(), "the settings of components lack {missing:?}");
     // These crates use the platform's types, but run only in real processes.
-    let exempt = ["squall/lite", "squall/bench", "squall/explore", "crates/sweep", "crates/ui"];
+    let exempt = ["ctl", "squall/bench", "squall/explore", "crates/sweep", "crates/ui"];
     for (name, uses) in crate_table() {
         if uses.contains("platform") && !exempt.contains(&name.as_str()) && !name.starts_with("tests") {
             assert_eq!(text(&format!("{name}/clippy.toml")), settings, "{name}/clippy.toml must link to the settings");
@@ -280,8 +280,10 @@ fn each_rule_is_registered_and_named_only_inside_rules() {
         ["rule.id ==", "rule.id !=", "rule.id() == \"", "rule.id() != \"", "match finding.rule", "Rule::named"];
     let forbidden: Vec<String> = ids.map(|id| format!("{id:?}")).chain(comparisons.map(str::to_owned)).collect();
     let is_outside = |path: &PathBuf| !path.starts_with(&dir) && !path.to_string_lossy().ends_with("tests.rs");
-    for path in
-        ["squall/test/manifest-test", "ctl"].iter().flat_map(|name| sources(&root().join(name))).filter(is_outside)
+    for path in ["squall/test/manifest-test", "squall/commands", "ctl"]
+        .iter()
+        .flat_map(|name| sources(&root().join(name)))
+        .filter(is_outside)
     {
         let code = production_code(&path);
         let found = forbidden.iter().find(|text| code.contains("rule") && code.contains(*text));
@@ -308,8 +310,8 @@ fn each_controller_is_started_and_described() {
 /// arm, and that each variant has a help text.
 #[test]
 fn each_command_has_a_module_match_arm_and_help() {
-    let list = text("ctl/core/src/commands/mod.rs") + &text("ctl/src/commands/mod.rs");
-    let cli = text("ctl/core/src/cli/mod.rs");
+    let list = text("ctl/commands/src/commands/mod.rs") + &text("squall/commands/src/commands/mod.rs");
+    let cli = text("ctl/commands/src/cli/mod.rs");
     let modules: BTreeSet<&str> =
         list.lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';')).collect();
     let helpers = BTreeSet::from(["change_cause"]);
