@@ -17,7 +17,6 @@ pub mod processes;
 pub mod raw;
 mod requirements;
 mod rest;
-pub mod rule_case;
 pub mod runs;
 pub mod transcript;
 pub mod walkthrough;

@@ -33,7 +33,8 @@ pub fn formatting() -> Step {
 
 pub fn clippy(selection: &str) -> Step {
     // `--all-targets` leaves out the suites with `test = false`.
-    let has_suites = selection == "--workspace" || selection.contains("squall-tests");
+    let has_suites =
+        selection == "--workspace" || selection.contains("squall-tests") || selection.contains("squall-tool-tests");
     let targets = ["--all-targets"].into_iter().chain(has_suites.then_some("--test *"));
     Step::new(
         "Clippy",

@@ -128,8 +128,9 @@ mod tests {
 
     #[test]
     fn each_target_that_cargo_test_leaves_out_is_a_suite() {
+        let manifests = concat!(include_str!("../../tests/Cargo.toml"), include_str!("../../squall/tests/Cargo.toml"));
         let targets =
-            include_str!("../../tests/Cargo.toml").split("[[test]]").filter(|it| it.contains("\ntest = false"));
+            manifests.split("[[test]]").filter(|it| it.starts_with("\nname") && it.contains("\ntest = false"));
         let targets: BTreeSet<&str> = targets.filter_map(|target| target.split('"').nth(1)).collect();
         assert_eq!(targets, ALL.iter().filter(|it| it.source == Source::Target).map(|it| it.name).collect());
     }

@@ -56,7 +56,8 @@ fn crate_table() -> BTreeMap<String, BTreeSet<String>> {
 /// Returns a crate's package name without the `squall-` prefix: `api` for `crates/api`.
 fn package(dir: &str) -> &str {
     match dir {
-        "tests/integration/clients" => "client-tests",
+        "squall/tests" => "tool-tests",
+        "squall/tests/clients" => "client-tests",
         "ctl/commands" => "ctl-commands",
         "squall/bench/etcd" => "compare-etcd",
         "squall/bench/kwok" => "compare-kwok",

@@ -1,4 +1,4 @@
-// Only `go vet` reads this file. Its versions match tests/integration/clients/go, so that the two share compiled packages.
+// Only `go vet` reads this file. Its versions match squall/tests/clients/go, so that the two share compiled packages.
 // ../build uses the versions of the kube-apiserver that is compared.
 module squall.test/codec
 

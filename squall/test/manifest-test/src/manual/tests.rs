@@ -57,7 +57,7 @@ const RULE_LINKS: &str = "\
 
 #[test]
 fn failing_example_of_each_rule_triggers_the_rule() {
-    // `not-deployed` needs the files of a repository. Its example is a case in `tests/data/gitops/rendering.sh`.
+    // `not-deployed` needs the files of a repository. Its example is a case in `squall/tests/gitops/rendering.sh`.
     for &rule in
         Rule::ALL.iter().filter(|rule| rule.checks.first() != Some(&Check::Application) && rule.id != "not-deployed")
     {

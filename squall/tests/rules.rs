@@ -7,8 +7,8 @@ use std::process::ExitCode;
 
 use anyhow::ensure;
 use libtest_mimic::{Arguments, Completion, Failed, Trial};
-use squall_tests::rule_case::{Case, RULES_DIR, Run, has_helm, snapshot};
 use squall_tests::{Ctl, require_for};
+use squall_tool_tests::{Case, RULES_DIR, Run, has_helm, snapshot};
 
 /// The most lines that a near miss may remove from and add to a failing case. One small object fits.
 const MAX_NEAR_MISS_LINES: usize = 8;

@@ -3,7 +3,7 @@
 use anyhow::{Context, ensure};
 use futures_util::future::try_join_all;
 use serde_json::{Value, json};
-use squall_tests::rule_case::Case;
+use squall_tool_tests::Case;
 
 use crate::SERIAL;
 

@@ -143,7 +143,7 @@ async fn invalid_yaml_file_fails_the_run() {
 async fn real_process_is_tested_and_its_log_is_shown_with_lost_requests() {
     let _serial = SERIAL.lock().await;
     let dir = tempfile::tempdir().unwrap();
-    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
+    let examples = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/processes");
     // The program must still be starting when the nodes of a busy machine learn about its pod.
     let source = include_str!("../../../examples/processes/server.rs").replace("from_millis(300)", "from_secs(2)");
     std::fs::write(dir.path().join("server.rs"), source).unwrap();

@@ -75,7 +75,7 @@ check; lacks 'exit 1'; has '"known"' '(Kustomization web): Deployment shop/web'
 
 ## A finding that has moved to another rule is accepted under the earlier one
 while read -r case check rule earlier; do
-    cp "$data/../../crates/manifests/manifest-test/src/rules/${rule//-/_}/cases/$case.yaml" app.yaml
+    cp "$data/../../squall/test/manifest-test/src/rules/${rule//-/_}/cases/$case.yaml" app.yaml
     status() { squall test app.yaml --only "$check" -o json "$@" | jq -r "last(.findings[] | select(.rule == \"$rule\")).status"; }
     put squall.yaml "{enforce: [$rule], ignore: [{rule: quota, reason: a}]}"
     result="$rule: $(status)"; has new

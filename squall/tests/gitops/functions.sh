@@ -1,5 +1,5 @@
 # Enters an empty repository, and defines the functions that the cases in this directory use.
-data=$(dirname "${BASH_SOURCE[0]}")/..
+data=$(dirname "${BASH_SOURCE[0]}")/../../../tests/data
 cd "$(mktemp -d)"
 git init -q
 

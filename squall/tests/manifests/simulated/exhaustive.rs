@@ -2,7 +2,7 @@
 
 use anyhow::ensure;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use squall_tests::rule_case::{Case, snapshot};
+use squall_tool_tests::{Case, snapshot};
 
 use crate::SERIAL;
 

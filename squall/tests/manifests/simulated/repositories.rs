@@ -16,9 +16,9 @@ use crate::SERIAL;
 
 /// A Deployment without a preStop hook. The next two constants are the baseline (format 1) and the JSON result that
 /// release 7c5fff9 wrote for this Deployment.
-pub const WEB: &str = include_str!("../../../data/fixtures/7c5fff9/web.yaml");
-const OLD_BASELINE: &str = include_str!("../../../data/fixtures/7c5fff9/baseline.txt");
-const OLD_RESULT: &str = include_str!("../../../data/fixtures/7c5fff9/result.json");
+pub const WEB: &str = include_str!("../../../../tests/data/fixtures/7c5fff9/web.yaml");
+const OLD_BASELINE: &str = include_str!("../../../../tests/data/fixtures/7c5fff9/baseline.txt");
+const OLD_RESULT: &str = include_str!("../../../../tests/data/fixtures/7c5fff9/result.json");
 const ROLLOUT: &str = "{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: shop}}";
 
 /// Creates a repository with the given files. The returned [`Ctl`] finds Helm and kubectl if `./check` has installed
@@ -30,7 +30,7 @@ pub fn repository(files: &[(&str, &str)]) -> (TempDir, Ctl) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    let installed = concat!(env!("CARGO_MANIFEST_DIR"), "/../target");
+    let installed = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target");
     let path = format!("{installed}/tools:{installed}/kubectl/1.36/bin:{}", std::env::var("PATH").unwrap());
     let ctl = Ctl::in_dir(directory.path()).unwrap().with_env("PATH", &path);
     (directory, ctl)

@@ -13,8 +13,8 @@ use anyhow::{Context, bail, ensure};
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 use squall_api::manifest;
-use squall_tests::rule_case::{Case, has_helm};
 use squall_tests::{Ctl, require_for};
+use squall_tool_tests::{Case, has_helm};
 
 use crate::SERIAL;
 

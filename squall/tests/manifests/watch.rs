@@ -9,7 +9,7 @@ use squall_tests::{Ctl, holds, require, wait_for};
 use crate::SERIAL;
 
 /// A Deployment, and a Service that selects none of its pods.
-const TYPO: &str = include_str!("../../../squall/test/manifest-test/src/rules/selector/cases/typo.yaml");
+const TYPO: &str = include_str!("../../test/manifest-test/src/rules/selector/cases/typo.yaml");
 const WAITING: &str = "waiting for a file to change";
 
 #[tokio::test]

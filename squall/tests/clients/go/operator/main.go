@@ -1,5 +1,5 @@
 // A typical controller-runtime operator. It uses leader election, gives each Website a Deployment and a finalizer, and
-// reports the observed generation. `tests/integration/clients/tests/go_operator.rs` runs it.
+// reports the observed generation. `squall/tests/clients/tests/go_operator.rs` runs it.
 //
 // Arguments enable classic bugs that `squall explore` must find: `drops-errors` never retries a failed reconcile, and
 // `outlives-its-lease` keeps reconciling after losing leadership. The argument `webhook-port=PORT` enables a webhook

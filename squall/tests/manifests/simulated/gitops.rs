@@ -1,5 +1,5 @@
 //! Tests how `squall test` reads the repositories of Flux, Argo CD and helmfile, with real Helm and kustomize. The cases
-//! are in `tests/data/gitops`.
+//! are in `squall/tests/gitops`.
 
 #![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
@@ -7,7 +7,7 @@ use std::fs;
 
 use super::checkout::Checkout;
 
-const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/gitops");
+const DIRECTORY: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/gitops");
 
 /// Runs each case of a file in an empty repository. A case starts with `## `, and the text before the first one is shared.
 fn run_cases(file: &str) {

@@ -1,4 +1,4 @@
-//! Tests a controller-runtime operator (`tests/integration/clients/go`) that has only the RBAC rights of its manifest. One test crashes the
+//! Tests a controller-runtime operator (`squall/tests/clients/go`) that has only the RBAC rights of its manifest. One test crashes the
 //! Raft leader, and the other runs the operator under `squall explore`.
 //!
 //! If Go is not installed, the tests are skipped locally and fail in CI.

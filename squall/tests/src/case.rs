@@ -9,7 +9,7 @@ use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
 
 use super::image;
-use crate::{Ctl, Output};
+use squall_tests::{Ctl, Output};
 
 /// The directory with one subdirectory for each rule, relative to the repository.
 pub const RULES_DIR: &str = "squall/test/manifest-test/src/rules";
@@ -44,7 +44,7 @@ pub struct Run {
 impl Case {
     /// Reads the cases of all rules, in alphabetical order.
     pub fn all() -> anyhow::Result<Vec<Self>> {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("locating the repository")?;
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).context("locating the repository")?;
         let mut cases = Vec::new();
         for rule_dir in entries(&root.join(RULES_DIR))?.iter().filter(|dir| dir.join("cases").is_dir()) {
             let rule = file_name(rule_dir).replace('_', "-");
@@ -147,7 +147,7 @@ pub fn has_helm() -> bool {
 
 /// Returns `PATH` with the tools that `./check` installs.
 fn search_path() -> String {
-    format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap_or_default())
+    format!("{}/../../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap_or_default())
 }
 
 fn is_template(text: &str) -> bool {

@@ -12,7 +12,7 @@ use fastrand::Rng;
 
 use super::checkout::Checkout;
 
-const FUNCTIONS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/data/gitops/functions.sh");
+const FUNCTIONS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/gitops/functions.sh");
 /// The number of combinations, unless `SQUALL_COMBINATIONS` says otherwise.
 const COMBINATIONS: u64 = 6;
 

@@ -20,7 +20,7 @@ const SETTINGS: &str = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: {{ .Ch
 pub const COMMIT: &str = "git add . && git -c user.name=a -c user.email=a@example.com commit -qm a";
 
 pub fn shell(directory: &Path, script: &str) {
-    let path = format!("{}/../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap());
+    let path = format!("{}/../../target/tools:{}", env!("CARGO_MANIFEST_DIR"), std::env::var("PATH").unwrap());
     let mut command = Command::new("sh");
     command.args(["-ec", script]).current_dir(directory).env_clear().env("PATH", path).env("HOME", directory);
     let output = command.output().unwrap();

@@ -14,7 +14,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use regex::{Captures, Regex};
 use serde_json::Value;
 use squall_api::manifest;
-use squall_tests::rule_case::Case;
+use squall_tool_tests::Case;
 
 use crate::SERIAL;
 

@@ -100,7 +100,7 @@ impl Checkout {
 
     /// Returns a bash script as a command that runs in the repository, with `squall`, Helm and kubectl on its `PATH`.
     pub fn command(&self, script: &str) -> Command {
-        let installed = concat!(env!("CARGO_MANIFEST_DIR"), "/../target");
+        let installed = concat!(env!("CARGO_MANIFEST_DIR"), "/../../target");
         let own = self.squall.parent().unwrap().display();
         let path = format!("{own}:{installed}/tools:{installed}/kubectl/1.36/bin:{}", std::env::var("PATH").unwrap());
         let root = self.directory.path().canonicalize().unwrap();

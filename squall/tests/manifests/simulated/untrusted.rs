@@ -207,7 +207,7 @@ fn commit_hook_leaves_the_repository_alone_with_a_remote_base() {
     // This stands for ssh, so that the remote base needs no server.
     checkout.write("../ssh", "#!/bin/sh\nexec git upload-pack \"$(dirname \"$0\")/outside\"\n");
     checkout.write("remote/kustomization.yaml", "resources: ['ssh://git@example.invalid/org/repo//base']\n");
-    let hook = concat!(env!("CARGO_MANIFEST_DIR"), "/../packaging/pre-commit");
+    let hook = concat!(env!("CARGO_MANIFEST_DIR"), "/../../packaging/pre-commit");
     checkout.shell(&format!(
         "chmod +x ../ssh; (cd $OUTSIDE; git init -q; git add -A; git commit -qm a)
          git add -A; git commit -qm remote; git worktree add -q ../linked
