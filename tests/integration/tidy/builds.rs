@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
+use serde_json::Value;
 use squall_tests::modules::files_with_extension;
 
 use crate::root;
@@ -18,13 +19,22 @@ fn packages(selection: &[&str]) -> BTreeSet<String> {
     lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
+/// Returns Cargo's description of each package of the workspace.
+pub fn workspace_packages() -> Vec<Value> {
+    let mut cargo = Command::new(env!("CARGO"));
+    let output = cargo.args(["metadata", "--no-deps", "--format-version=1"]).current_dir(root()).output().unwrap();
+    serde_json::from_value(serde_json::from_slice::<Value>(&output.stdout).unwrap()["packages"].take()).unwrap()
+}
+
 #[test]
-fn ctl_does_not_compile_the_tools() {
+fn ctl_compiles_everything_in_crates_and_nothing_in_squall() {
     let packages = packages(&["--package=squall-ctl", "--edges=normal"]);
-    let has = |name: &str| packages.iter().any(|package| package.starts_with(&format!("squall-{name}")));
-    assert!(has("apiserver"));
-    for name in ["application", "bench", "explore", "manifest", "remote"] {
-        assert!(!has(name), "ctl depends on squall-{name}");
+    let has = |directory: &Path| packages.iter().any(|it| it.contains(&format!("({})", directory.display())));
+    for package in workspace_packages() {
+        let directory = Path::new(package["manifest_path"].as_str().unwrap()).parent().unwrap();
+        let is_below = |name: &str| directory.starts_with(root().join(name));
+        assert!(has(directory) || !is_below("crates"), "ctl does not need {}", directory.display());
+        assert!(!has(directory) || !is_below("squall"), "ctl depends on {}", directory.display());
     }
 }
 
@@ -63,10 +73,8 @@ fn examples_in_documentation_are_tested() {
         let mut openings = comments.filter_map(|comment| comment.strip_prefix("```")).step_by(2);
         openings.any(|language| !["text", "yaml"].contains(&language))
     };
-    let mut cargo = Command::new(env!("CARGO"));
-    let output = cargo.args(["metadata", "--no-deps", "--format-version=1"]).current_dir(root()).output().unwrap();
-    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    let targets = metadata["packages"].as_array().unwrap().iter().flat_map(|it| it["targets"].as_array().unwrap());
+    let packages = workspace_packages();
+    let targets = packages.iter().flat_map(|it| it["targets"].as_array().unwrap());
     for library in targets.filter(|target| target["kind"][0] == "lib") {
         let directory = Path::new(library["src_path"].as_str().unwrap()).parent().unwrap();
         let sources = files_with_extension(directory, "rs");

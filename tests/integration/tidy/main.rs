@@ -68,14 +68,11 @@ fn package(dir: &str) -> &str {
 #[test]
 fn crate_dependencies_match_architecture_doc() {
     let table = crate_table();
-    let workspace = text("Cargo.toml");
-    let members: BTreeSet<String> = workspace
-        .lines()
-        .skip_while(|line| *line != "members = [")
-        .skip(1)
-        .take_while(|line| *line != "]")
-        .map(|line| line.trim().trim_matches([',', '"']).to_owned())
-        .collect();
+    let directory = |package: &serde_json::Value| {
+        let manifest = Path::new(package["manifest_path"].as_str().unwrap());
+        manifest.parent().unwrap().strip_prefix(root()).unwrap().display().to_string()
+    };
+    let members = BTreeSet::from_iter(builds::workspace_packages().iter().map(directory));
     assert_eq!(table.keys().cloned().collect::<BTreeSet<_>>(), members, "the table has a row for each crate");
     for (name, uses) in &table {
         let manifest = text(&format!("{name}/Cargo.toml"));
@@ -89,6 +86,15 @@ fn crate_dependencies_match_architecture_doc() {
             let is_dependency = manifest.lines().any(|line| line.starts_with(library));
             assert!(!is_dependency || owners.contains(&package(name)), "{name} must not depend on {library}");
         }
+    }
+}
+
+#[test]
+fn nothing_outside_squall_imports_a_tool() {
+    let (table, is_tool) = (crate_table(), |name: &str| Path::new(name).starts_with("squall"));
+    for (name, uses) in table.iter().filter(|(name, _)| !is_tool(name)) {
+        let tool = table.keys().find(|other| is_tool(other) && uses.contains(package(other)));
+        assert_eq!(tool, None, "{name} must not depend on a tool");
     }
 }
 
@@ -220,10 +226,15 @@ fn files_are_short_documented_and_well_named() {
 
 #[test]
 fn tests_never_sleep() {
-    let directory = root().join("tests/integration");
+    let directories = ["tests/integration", "squall/tests"].map(|name| root().join(name));
     // The simulation has a virtual clock, and the other directories hold the programs under test.
-    let exempt = ["simulation", "clients/src", "clients/examples"].map(|name| directory.join(name));
-    for path in sources(&directory).into_iter().filter(|path| !exempt.iter().any(|dir| path.starts_with(dir))) {
+    let exempt = ["tests/integration/simulation", "squall/tests/clients/src", "squall/tests/clients/examples"]
+        .map(|name| root().join(name));
+    for path in directories
+        .iter()
+        .flat_map(|directory| sources(directory))
+        .filter(|path| !exempt.iter().any(|dir| path.starts_with(dir)))
+    {
         let sleeps = !path.ends_with("tidy/main.rs") && fs::read_to_string(&path).unwrap().contains("sleep(");
         assert!(!sleeps, "{} sleeps", path.display());
     }

@@ -46,11 +46,14 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
 const TEST_MODULES: [&str; 4] =
     ["tests.rs", "argo_rollout/traces.rs", "manifest-model/src/table.rs", "testing/server.rs"];
 
+/// The starts of the paths of crates that are in no binary that users get.
+const NOT_SHIPPED: [&str; 4] = ["tests", "squall/tests", "squall/bench/", "xtask"];
+
 #[test]
 fn whole_files_are_read_with_a_limit() {
     let mut unlimited = BTreeSet::new();
     let mut unused = BTreeSet::from_iter(EXCEPTIONS);
-    let crates = crate_table().into_keys().filter(|name| !name.starts_with("tests") && name != "xtask");
+    let crates = crate_table().into_keys().filter(|name| !NOT_SHIPPED.iter().any(|start| name.starts_with(start)));
     for path in crates.flat_map(|name| sources(&root().join(name).join("src"))) {
         let file = path.strip_prefix(root()).unwrap().to_str().unwrap();
         if TEST_MODULES.iter().any(|end| file.ends_with(end)) {
