@@ -34,6 +34,8 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.shard }}
+      # Some tests create user namespaces as an ordinary user, which Ubuntu forbids by default.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run ${{ matrix.shard }}
       # The cache is saved as the ordinary user.
       - if: always()

@@ -12,6 +12,8 @@ jobs:
     timeout-minutes: 300
     steps:
       - uses: actions/checkout@v7
+      # Some tests create user namespaces as an ordinary user, which Ubuntu forbids by default.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: sudo env "PATH=$PATH" "HOME=$HOME" .ci/run full
   # A seed repeats only with the same binary, so all shards share one, and it is kept as an artifact.
   build:
