@@ -118,6 +118,9 @@ const COMMIT_45E38A3: Release = Release {
     newly_running: &[],
 };
 
+const COMMIT_E15634E: Release =
+    Release { name: "e15634e", dir: "squall-e15634e", snapshot: "e15634e.snapshot", ..COMMIT_45E38A3 };
+
 impl Release {
     /// Unpacks the files of the release.
     fn unpack(&self) -> (Scratch, Ctl) {
@@ -131,7 +134,7 @@ impl Release {
     /// Starts the cluster in `dir`, and asserts that its objects are intact and its rollout completes.
     async fn assert_opens(&self, ctl: &Ctl, dir: &str) {
         // The flag is refused unless a stored cluster has kept the recovery of its release.
-        let recovery = if dir == "restored" { "kubernetes" } else { "squall" };
+        let recovery = if dir == "restored" || dir == COMMIT_E15634E.dir { "kubernetes" } else { "squall" };
         ctl.succeed(&format!("cluster up --detach --dir {dir} --recovery {recovery}")).await.unwrap();
         let namespace = format!("--kubeconfig {dir}/kubeconfig -n {}", self.namespace(ctl, dir).await);
         for (query, expected) in self.queries {
@@ -240,30 +243,42 @@ async fn cluster_from_3031791_loads_with_its_fault() {
 
 #[tokio::test]
 async fn cluster_from_45e38a3_loads_with_its_journal_and_ledger() {
+    assert_loads_with_journal_and_ledger(&COMMIT_45E38A3, 146).await;
+}
+
+#[tokio::test]
+async fn cluster_from_e15634e_loads_with_its_journal_and_ledger() {
+    assert_loads_with_journal_and_ledger(&COMMIT_E15634E, 130).await;
+}
+
+/// At `revision`, the ConfigMap `settings` of the release had its previous value.
+async fn assert_loads_with_journal_and_ledger(release: &Release, revision: u64) {
     let _serial = SERIAL.lock().await;
-    let (_scratch, ctl) = COMMIT_45E38A3.unpack();
-    let dir = COMMIT_45E38A3.dir;
-    COMMIT_45E38A3.assert_opens(&ctl, dir).await;
+    let (_scratch, ctl) = release.unpack();
+    let dir = release.dir;
+    release.assert_opens(&ctl, dir).await;
     let run = async |command: &str| ctl.succeed(&format!("{command} --dir {dir}")).await.unwrap().stdout;
-    assert_eq!(run("get cm settings -n shop --at 146 -o jsonpath={.data.a}").await, "2");
+    assert_eq!(run(&format!("get cm settings -n shop --at {revision} -o jsonpath={{.data.a}}")).await, "2");
     let faults = run("fault list").await;
     assert!(faults.contains("fail-1") && faults.lines().count() == 2, "{faults}");
     run("fault heal fail-1").await;
     let image = format!("get pods -l app=tool -o jsonpath={{.items[*].spec.containers[0].image}} --dir {dir}");
     ctl.wait_for_value(&image, "luksa/kubia:v1").await.unwrap();
     run("cluster down --delete").await;
-    ctl.succeed(&format!("snapshot restore {} --dir restored", COMMIT_45E38A3.snapshot)).await.unwrap();
-    COMMIT_45E38A3.assert_opens(&ctl, "restored").await;
+    ctl.succeed(&format!("snapshot restore {} --dir restored", release.snapshot)).await.unwrap();
+    release.assert_opens(&ctl, "restored").await;
     ctl.succeed("cluster down --dir restored --delete").await.unwrap();
 }
 
 #[tokio::test]
 async fn sweep_results_of_version_1_are_merged() {
-    let (scratch, ctl) = COMMIT_45E38A3.unpack();
-    let output = ctl.run("chaos merge sweep/1.json sweep/2.json -o json").await.unwrap();
-    let merged: Value = serde_json::from_str(&output.stdout).unwrap();
-    let stored = std::fs::read(scratch.path().join("sweep/merged.json")).unwrap();
-    assert_eq!(merged["updates"], serde_json::from_slice::<Value>(&stored).unwrap()["updates"]);
+    for release in [COMMIT_45E38A3, COMMIT_E15634E] {
+        let (scratch, ctl) = release.unpack();
+        let output = ctl.run("chaos merge sweep/1.json sweep/2.json -o json").await.unwrap();
+        let merged: Value = serde_json::from_str(&output.stdout).unwrap();
+        let stored = std::fs::read(scratch.path().join("sweep/merged.json")).unwrap();
+        assert_eq!(merged["updates"], serde_json::from_slice::<Value>(&stored).unwrap()["updates"]);
+    }
 }
 
 #[tokio::test]
