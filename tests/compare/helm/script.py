@@ -35,10 +35,13 @@ RULES = [
     ([""], ["namespaces"], "create patch"),
     (["coordination.k8s.io"], ["leases"], "get create patch"),
 ]
-KUBERC = """{apiVersion: kubectl.config.k8s.io/v1beta1, kind: Preference, defaults: [
-  {command: apply, options: [{name: server-side, default: "true"}]},
-  {command: delete, options: [{name: interactive, default: "true"}]},
-  {command: get, options: [{name: show-managed-fields, default: "true"}]}]}"""
+KUBERC = """apiVersion: kubectl.config.k8s.io/v1beta1
+kind: Preference
+defaults:
+- {command: apply, options: [{name: server-side, default: "true"}]}
+- {command: delete, options: [{name: interactive, default: "true"}]}
+- {command: get, options: [{name: show-managed-fields, default: "true"}]}
+"""
 
 
 @dataclass
