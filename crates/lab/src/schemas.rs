@@ -17,12 +17,12 @@ fn render<T: JsonSchema>(settings: SchemaSettings, title: &str) -> String {
 #[test]
 fn scenario_schema_is_current() {
     let schema = render::<ScenarioFile>(SchemaSettings::draft2020_12(), "Squall scenario");
-    expect_file!["../../../../docs/reference/schemas/scenario.json"].assert_eq(&schema);
+    expect_file!["../../../docs/reference/schemas/scenario.json"].assert_eq(&schema);
 }
 
 #[test]
 fn chaos_result_schema_is_current() {
     let settings = SchemaSettings::draft2020_12().for_serialize();
     let schema = render::<Vec<Record>>(settings, "Output of squall chaos run -o json");
-    expect_file!["../../../../docs/reference/schemas/chaos-result.json"].assert_eq(&schema);
+    expect_file!["../../../docs/reference/schemas/chaos-result.json"].assert_eq(&schema);
 }

@@ -227,6 +227,6 @@ mod tests {
             SchemaSettings::draft2020_12().for_serialize().into_generator().into_root_schema_for::<Report>();
         schema.insert("title".to_owned(), "Output of squall why -o json".into());
         let text = serde_json::to_string_pretty(&schema).unwrap() + "\n";
-        expect_test::expect_file!["../../../../docs/reference/schemas/why-result.json"].assert_eq(&text);
+        expect_test::expect_file!["../../../docs/reference/schemas/why-result.json"].assert_eq(&text);
     }
 }

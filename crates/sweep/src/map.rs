@@ -387,6 +387,6 @@ mod tests {
             SchemaSettings::draft2020_12().for_serialize().into_generator().into_root_schema_for::<super::Map>();
         schema.insert("title".to_owned(), "Output of squall chaos sweep -o json".into());
         let text = serde_json::to_string_pretty(&schema).unwrap() + "\n";
-        expect_test::expect_file!["../../../../docs/reference/schemas/sweep-result.json"].assert_eq(&text);
+        expect_test::expect_file!["../../../docs/reference/schemas/sweep-result.json"].assert_eq(&text);
     }
 }
