@@ -23,7 +23,7 @@ struct Release {
     /// The names of the cluster directory and the snapshot file.
     dir: &'static str,
     snapshot: &'static str,
-    /// A Deployment that the release has rolled out.
+    /// A Deployment that the release has rolled out, as `NAMESPACE/NAME` unless it is beside the ConfigMap `settings`.
     deployment: &'static str,
     /// Queries and their expected output.
     queries: &'static [(&'static str, &'static str)],
@@ -118,8 +118,13 @@ const COMMIT_45E38A3: Release = Release {
     newly_running: &[],
 };
 
-const COMMIT_E15634E: Release =
-    Release { name: "e15634e", dir: "squall-e15634e", snapshot: "e15634e.snapshot", ..COMMIT_45E38A3 };
+const COMMIT_E15634E: Release = Release {
+    name: "e15634e",
+    dir: "squall-e15634e",
+    snapshot: "e15634e.snapshot",
+    deployment: "default/tool",
+    ..COMMIT_45E38A3
+};
 
 impl Release {
     /// Unpacks the files of the release.
@@ -141,7 +146,11 @@ impl Release {
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
             assert_eq!(&found, expected, "{}: {query}", self.name);
         }
-        ctl.succeed(&format!("rollout status deployment {} {namespace}", self.deployment)).await.unwrap();
+        let deployment = match self.deployment.split_once('/') {
+            Some((own, name)) => format!("{name} --kubeconfig {dir}/kubeconfig -n {own}"),
+            None => format!("{} {namespace}", self.deployment),
+        };
+        ctl.succeed(&format!("rollout status deployment {deployment}")).await.unwrap();
         for NewlyRunning { wait, query, expected } in self.newly_running {
             ctl.succeed(&format!("{wait} {namespace}")).await.unwrap();
             let found = ctl.succeed(&format!("{query} {namespace}")).await.unwrap().stdout;
