@@ -72,14 +72,15 @@ class Proxy(ThreadingHTTPServer):
         """Listen on loopback. Writes count from 1."""
         super().__init__(("127.0.0.1", 0), Handler)
         self.cluster, self.remaining, self.strike = cluster, write, strike
-        self.struck_request, self.holder = "", b""
+        self.struck_request = ""
+        self.holder: bytes | None = None
 
     def is_step(self, path: str, body: bytes) -> bool:
-        """Return whether a successful write counts. That of a Lease must change its holder."""
+        """Return whether a successful write counts. That of a Lease must create it, or change its holder."""
         if "/leases" not in path:
             return "dryRun" not in path
         previous = self.holder
-        self.holder = next(iter(re.findall(rb'"holderIdentity": ?"([^"]*)"', body)), previous)
+        self.holder = next(iter(re.findall(rb'"holderIdentity": ?"([^"]*)"', body)), previous or b"")
         return self.holder != previous
 
 
