@@ -263,7 +263,7 @@ mod tests {
                 match open(dir.path(), 1, origin) {
                     Ok(_) => assert!(opens, "{standing:?}, {origin:?}"),
                     Err(error) => {
-                        assert!(!opens && error.to_string().contains("--new-cluster"), "{standing:?}: {error}")
+                        assert!(!opens && error.to_string().contains("--new-cluster"), "{standing:?}: {error}");
                     }
                 }
             }
