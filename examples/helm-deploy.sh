@@ -15,8 +15,8 @@
 # - --create-namespace takes effect before Helm starts, so a chart that contains that namespace needs --take-ownership.
 # - A pending revision is found only in Helm's default storage, which is Secrets.
 set -efu
-duration=${HELM_DEPLOY_LEASE_SECONDS:-30}   # How long the next run waits for a dead one. Raise it if a request takes over 10 s.
-patience=${HELM_DEPLOY_OUTAGE_SECONDS:-600} # How long a run waits for the API before it gives up.
+duration=${HELM_DEPLOY_LEASE_SECONDS:-30}     # How long the next run waits for a dead one. Raise it if a request takes over 10 s.
+max_outage=${HELM_DEPLOY_OUTAGE_SECONDS:-600} # How long a run waits for the API before it gives up.
 
 say() { echo "helm-deploy.sh: $*" >&2; }
 fail() { say "$@"; exit 1; }
@@ -89,7 +89,7 @@ take_lease() {
         sleep "$interval"
         if on_lease get lease "$lease"; then unchanged=$((unchanged + interval)); fi
         [ "$version" = "$seen" ] || [ "${holder:-$me}" = "$me" ] || unchanged=0 changed_at=$(date +%s)
-        [ "$(since "$changed_at")" -lt $((patience + ${seconds:-0})) ] || fail "cannot take lease/$lease in time"
+        [ "$(since "$changed_at")" -lt $((max_outage + ${seconds:-0})) ] || fail "cannot take lease/$lease in time"
     done
 }
 
@@ -127,7 +127,7 @@ supervise() {
         case $line in lost) fail "killing Helm, because lease/$lease is lost" ;; [0-9]*) renewed=$line ;; ?*) say "$line" ;; esac
         if [ "$(since "$renewed")" -ge "$safe" ]; then
             kill -STOP "$helm"
-            [ "$(since "$renewed")" -lt $((safe + patience)) ] || fail "killing Helm, because lease/$lease cannot be renewed"
+            [ "$(since "$renewed")" -lt $((safe + max_outage)) ] || fail "killing Helm, because lease/$lease cannot be renewed"
             [ -n "${is_suspended-}" ] || { is_suspended=yes && say "Helm is suspended until lease/$lease can be renewed"; }
         elif [ -n "${is_suspended-}" ]; then
             is_suspended='' && kill -CONT "$helm"
@@ -136,7 +136,7 @@ supervise() {
 }
 
 case ${1:--} in -*) fail "usage: helm-deploy.sh RELEASE CHART [FLAGS OF helm upgrade...]" ;; esac
-[ "$duration" -ge 6 ] && [ "$patience" -ge 0 ] || fail "the timings must be whole seconds, and the Lease must last 6 or more"
+[ "$duration" -ge 6 ] && [ "$max_outage" -ge 0 ] || fail "the timings must be whole seconds, and the Lease must last 6 or more"
 release=$1 lease=helm-deploy-$1 me=$(uname -n)-$(od -An -N8 -tx1 /dev/urandom | tr -d ' ')
 interval=$(((duration + 9) / 10))
 safe=$((duration - interval - 2)) # Helm may run this long after a renewal has started.

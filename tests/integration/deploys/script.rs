@@ -153,7 +153,7 @@ async fn run_gives_up_after_a_long_outage() {
         "export HELM_DEPLOY_OUTAGE_SECONDS=1; {start}; outage
         wait_for grep -q 'cannot be renewed' log; ! wait $run"
     );
-    assert_needed(Check::Live(&steps), &[("-lt $((safe + patience))", "-ge 0")]).await;
+    assert_needed(Check::Live(&steps), &[("-lt $((safe + max_outage))", "-ge 0")]).await;
 }
 
 #[tokio::test]
